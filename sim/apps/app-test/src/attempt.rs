@@ -30,7 +30,7 @@ use crate::script::{Player, Strike};
 use crate::share_group::ShareGroup;
 use crate::stall_limit::{self, StallLimit};
 use crate::tries::{Script, Try, WriteRates};
-use crate::{Outside, Schedule, TestPlan, account, client_bugs, evidence, warnings, words};
+use crate::{Outside, TestPlan, account, client_bugs, evidence, warnings, words};
 
 /// A varied run has another date, hour and minute, so that no time in an output passes for a result.
 const VARIED_CLOCK: Span = Span::from_secs(26 * 3600 + 7 * 60);
@@ -96,18 +96,18 @@ pub(crate) fn attempt(
     let Attempt { record, findings, seen } = &mut made;
 
     match baseline.and_then(|usual| real_time::doubt(shared.plan, usual, record.outcome, findings, seen)) {
+        // The inputs are dated for the scheduler, and no free run has stalls. So the whole test starts again.
+        Some(Doubt::Repeat | Doubt::Inconclusive(_)) if shared.plan.takes_turns() => {
+            let what = "it failed while a database or a service kept real time";
+            return Err(Halt::Blocked(Obstacle::new(what).leaving(doubt_of(record.outcome))));
+        }
         Some(Doubt::Repeat) => {
             (shared.oversight.notice)(Oddity::NeedsRealTime, &[]);
-            let plan = &TestPlan { speed: 1, schedule: Schedule::Off, ..shared.plan.clone() };
+            let plan = &TestPlan { speed: 1, ..shared.plan.clone() };
             let mut again = attempt(Shared { plan, ..shared }, it, baseline, session)?;
             // A race need not come again, but a lease that has ended in real time explains the first outcome.
             if seen.has_hurried_call && !again.record.outcome.is_failure() {
-                // A hurried clock makes a sound application stall, but it should not make it harm records.
-                let kind = match record.outcome {
-                    TryOutcome::Harmed => ReservationKind::NotJudged,
-                    _ => ReservationKind::NotRepeated,
-                };
-                again.record.reservations.push(kind.because(format!(
+                again.record.reservations.push(doubt_of(record.outcome).because(format!(
                     "test case {} failed while a service was slow, but not on the real clock; repeat it with --speed 1",
                     it.name
                 )));
@@ -121,6 +121,11 @@ pub(crate) fn attempt(
         None => {}
     }
     Ok(made)
+}
+
+/// A hurried clock makes a sound application stall, but it should not make it harm records.
+fn doubt_of(outcome: TryOutcome) -> ReservationKind {
+    if outcome == TryOutcome::Harmed { ReservationKind::NotJudged } else { ReservationKind::NotRepeated }
 }
 
 fn attempt_once(
@@ -212,7 +217,7 @@ fn attempt_once(
     }
     if record.outcome.is_failure() {
         record.requests = evidence::requests_around(&seen.requests, &record);
-        record.log = evidence::lines_around(&seen.log, &record);
+        record.log = evidence::lines_around(seen.log.clone(), &record);
     }
     if is_overloaded && record.outcome == TryOutcome::Stuck {
         return Err(Halt::because(trial_real_broker_run::TOO_SLOW));

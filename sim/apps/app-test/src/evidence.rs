@@ -47,8 +47,10 @@ pub(crate) fn requests_around(all: &[crate::rig::Exchange], tried: &TryRecord) -
 }
 
 /// Picks the application's lines in the same way.
-pub(crate) fn lines_around(all: &[OutputLine], tried: &TryRecord) -> Vec<OutputLine> {
-    around(all, |line| line.at_ns, LINES, tried).cloned().collect()
+pub(crate) fn lines_around(mut all: Vec<OutputLine>, tried: &TryRecord) -> Vec<OutputLine> {
+    // The excerpt may begin within a key.
+    crate::secrets::hide_blocks(&mut all);
+    around(&all, |line| line.at_ns, LINES, tried).cloned().collect()
 }
 
 fn around<'a, T>(
@@ -66,4 +68,22 @@ fn around<'a, T>(
 
     let is_near = move |index: &usize| places.iter().any(|place| place.contains(index));
     (0..all.len()).filter(is_near).map(|index| &all[index])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_excerpt_that_begins_within_a_key_does_not_show_it() {
+        let texts =
+            [&["-----BEGIN PRIVATE KEY-----"], &["MIIE"; LINES][..], &["-----END PRIVATE KEY-----", "ready"]]
+                .concat();
+        let line = |text: &str| OutputLine { at_ns: 1, host: "app-0".to_owned(), text: text.to_owned() };
+        let tried = TryRecord { fault_ns: Some(2), ..TryRecord::default() };
+        let excerpt = lines_around(texts.into_iter().map(line).collect(), &tried);
+
+        assert_eq!((excerpt.len(), excerpt.last()), (LINES, Some(&line("ready"))));
+        assert!(!excerpt.contains(&line("MIIE")));
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use trial_reports::ReservationKind;
 use trial_reports::app::OutputLine;
 
 use crate::printed::LastLines;
@@ -15,15 +16,21 @@ pub struct Obstacle {
     pub(crate) output: Vec<OutputLine>,
     /// True if the application has run, but Trial cannot learn its results. Anything else counts as bad input.
     pub(crate) is_inconclusive: bool,
+    /// Set if a try in turns has shown something that a pass without the scheduler does not rule out.
+    pub(crate) doubt: Option<ReservationKind>,
 }
 
 impl Obstacle {
     pub(crate) fn new(what: impl fmt::Display) -> Obstacle {
-        Obstacle { what: what.to_string(), output: Vec::new(), is_inconclusive: false }
+        Obstacle { what: what.to_string(), output: Vec::new(), is_inconclusive: false, doubt: None }
     }
 
     pub(crate) fn inconclusive(what: impl fmt::Display) -> Obstacle {
         Obstacle { is_inconclusive: true, ..Obstacle::new(what) }
+    }
+
+    pub(crate) fn leaving(self, doubt: ReservationKind) -> Obstacle {
+        Obstacle { doubt: Some(doubt), ..self }
     }
 
     pub(crate) fn with_output(self, output: &[OutputLine]) -> Obstacle {

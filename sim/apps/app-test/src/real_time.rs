@@ -60,10 +60,11 @@ pub(crate) fn doubt(
     let only_lacks_results = lacks_results && harms.iter().all(|harm| may_come_later(harm.kind));
     let may_hold_lease =
         only_lacks_results && (baseline.reads_database_clock || findings.reads_database_clock);
+    let may_have_timed_out = outcome == TryOutcome::Stuck && seen.has_overdue_call;
 
     if may_hold_lease && plan.timing.max_delay.is_none() {
         Some(Doubt::Inconclusive(UNKNOWN_LEASE))
-    } else if is_fast && (may_hold_lease || seen.has_hurried_call) {
+    } else if is_fast && (may_hold_lease || seen.has_hurried_call || may_have_timed_out) {
         Some(Doubt::Repeat)
     } else if is_fast && !plan.takes_turns() && only_lacks_results && baseline.has_other_peers {
         Some(Doubt::Unwatched)

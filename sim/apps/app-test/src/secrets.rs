@@ -148,17 +148,10 @@ impl Secrets {
         self.hide_in_lines(&mut tried.log);
     }
 
-    /// A PEM block takes several lines, between which other hosts may print.
     fn hide_in_lines(&self, lines: &mut [OutputLine]) {
-        let mut within_block = SortedSet::new();
-        for OutputLine { host, text, .. } in lines {
-            let was_within = within_block.contains(host);
-            if text.contains("-----END ") {
-                within_block.remove(host);
-            } else if text.contains("-----BEGIN ") {
-                within_block.insert(host.clone());
-            }
-            *text = if was_within { HIDDEN.to_owned() } else { self.output(text) };
+        hide_blocks(lines);
+        for OutputLine { text, .. } in lines {
+            *text = self.output(text);
         }
     }
 
@@ -198,6 +191,22 @@ fn hidden_parts<'a>(text: &'a str, masked: &str) -> Vec<&'a str> {
         rest = after;
     }
     parts
+}
+
+/// Hides the lines of each PEM block that takes several. Other hosts may print between them.
+pub(crate) fn hide_blocks(lines: &mut [OutputLine]) {
+    let mut within_block = SortedSet::new();
+    for OutputLine { host, text, .. } in lines {
+        let was_within = within_block.contains(host);
+        if text.contains("-----END ") {
+            within_block.remove(host);
+        } else if text.contains("-----BEGIN ") {
+            within_block.insert(host.clone());
+        }
+        if was_within || within_block.contains(host) {
+            HIDDEN.clone_into(text);
+        }
+    }
 }
 
 #[cfg(test)]

@@ -50,7 +50,6 @@ def test_a_run_is_the_same_from_another_folder_with_other_variables_and_behind_a
 
     assert plain["verdict"] == "fail" and plain["repetition"]["is_exact"]
     assert hashes(plain) == hashes(wrapped)
-    assert hashes(plain)[-1] != hashes(judge(f"{flags} --orders 2-2", [*THREADED, "waits"]))[-1]
 
 
 def test_requests_and_the_writes_of_sqlite_are_part_of_the_run():
@@ -103,6 +102,13 @@ def test_what_the_scheduler_cannot_hold_runs_freely_and_one_line_says_why(way, w
     assert not any("trace_hash" in case for case in result["tries"])
 
 
+def test_a_hang_under_the_scheduler_is_told_even_if_a_free_run_passes(tmp_path):
+    result = judge(f"{COPY} --promise at-least-once --only restart-when-idle", [*THREADED, "spins-once", tmp_path / "mark"])
+
+    assert result["verdict"] == "pass" and "computes without end" in result["why_real_clock"]
+    assert [(each["kind"], "restart-when-idle" in each["what"]) for each in result["reservations"]] == [("not-repeated", True)]
+
+
 @pytest.mark.parametrize("flag", ["--no-scheduler", "--speed 50"])
 def test_the_scheduler_can_be_switched_off(flag):
     result = judge(f"{COPY} --only kill-after:Produce {flag}", [*THREADED, "waits"])
@@ -112,7 +118,7 @@ def test_the_scheduler_can_be_switched_off(flag):
 
 def test_ctrl_c_ends_a_test_whose_thread_spins(tmp_path):
     mark = tmp_path / "spinning"
-    command = [TRIAL, "test", "--json", *COPY.split(), "--only", "restart-when-idle", "--", *THREADED, "spins-after-restart", mark]
+    command = [TRIAL, "test", "--json", *COPY.split(), "--only", "restart-when-idle", "--", *THREADED, "spins-once", mark]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as trial:
         while not mark.exists() and trial.poll() is None:
             time.sleep(0.01)

@@ -14,7 +14,7 @@ SERVERS = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 IS_RESTARTED = bool(os.listdir(os.environ["TRIAL_DIR"]))
 os.makedirs(os.path.join(os.environ["TRIAL_DIR"], "started"), exist_ok=True)
 
-if WAY == "spins-after-restart" and IS_RESTARTED:
+if WAY == "spins-once" and IS_RESTARTED and not os.path.exists(sys.argv[2]):
     open(sys.argv[2], "w").close()
     while True:
         pass

@@ -38,8 +38,8 @@ pub(super) const READ_INTERVAL: Duration = Duration::from_millis(20);
 const FLOOD: u64 = 32 << 20;
 /// The number of output lines that a try keeps.
 const LINES_KEPT: usize = 300;
-/// The number that it keeps besides under the scheduler, for their place between the requests.
-const LOG_MAX: usize = 20_000;
+/// The size of the lines that it keeps besides under the scheduler, for their place between the requests.
+const LOG_BYTES_MAX: usize = 32 << 20;
 /// The frames that it keeps of each stack trace, once it has more lines than that.
 const FRAMES_KEPT: usize = 20;
 /// A JVM repeats the options that Trial gave it.
@@ -384,7 +384,9 @@ impl Rig<'_> {
 
         let kept = lines.into_iter().filter(|line| !line.text.starts_with(JVM_GREETING));
         output.extend(kept.map(|line| OutputLine { at_ns, host: app_host(instance), text: line.text }));
-        if self.plan.takes_turns() && self.seen.log.len() < LOG_MAX {
+        if self.plan.takes_turns() && self.seen.log_bytes < LOG_BYTES_MAX {
+            self.seen.log_bytes +=
+                output[known..].iter().map(|line| size_of::<OutputLine>() + line.text.len()).sum::<usize>();
             self.seen.log.extend_from_slice(&output[known..]);
         }
         if output.len() > LINES_KEPT {

@@ -130,6 +130,8 @@ pub(crate) struct Seen {
     pub output: Vec<OutputLine>,
     /// Its lines from the start on, if it takes turns.
     pub log: Vec<OutputLine>,
+    /// Their size.
+    pub log_bytes: usize,
     pub transcript: Transcript,
     pub starts: usize,
     /// The ends that nobody asked for, with their instances.
@@ -180,6 +182,8 @@ pub(crate) struct Seen {
     pub has_open_call: bool,
     /// True if the clock has skipped while a service owed an answer, although no frozen instance could hold a lock.
     pub has_hurried_call: bool,
+    /// The same for any length of time, under the scheduler. A lock of the application's own may have been the cause.
+    pub has_overdue_call: bool,
     /// See [`stalls`].
     pub longest_stall: Span,
     /// The longest part of a stall for which Trial saw no reason.

@@ -11,6 +11,7 @@ use trial_node::{ConnId, Endpoint, Message, Span, Time};
 use trial_process::{Patience, TurnError};
 use trial_proxy::Waits;
 use trial_real_brokers::{BrokersError, Guest};
+use trial_reports::ReservationKind;
 use trial_runner::OutsideHost;
 use trial_scenarios::app_host;
 use trial_serve::ServedCluster;
@@ -22,7 +23,7 @@ use super::Rig;
 use super::pace::SLOW_SPEED;
 use super::proxies::{ANSWER_TIME, FIRST_ANSWER_TIME, LOCK_TIME};
 use super::tap::Tap;
-use crate::obstacle::Halt;
+use crate::obstacle::{Halt, Obstacle};
 
 /// The shortest step. The others are this times a power of two, and begin at multiples of their length.
 const STEP_MIN: Span = Span(400_000);
@@ -52,6 +53,11 @@ pub(super) fn halt(error: BrokersError) -> Halt {
     match error {
         BrokersError::GuestTurn { cause: TurnError::Abandoned, .. } => Halt::Stopped,
         BrokersError::GuestTurn { cause: TurnError::GaveUp { why }, .. } => Halt::because(why),
+        // A race may have led to this hang.
+        BrokersError::GuestTurn {
+            cause: cause @ (TurnError::Spins { .. } | TurnError::Blocked { .. }),
+            ..
+        } => Halt::Blocked(Obstacle::new(format!("it {cause}")).leaving(ReservationKind::NotRepeated)),
         BrokersError::GuestTurn { cause, .. } => Halt::because(format!("it {cause}")),
         other => Halt::because(other),
     }
@@ -178,6 +184,7 @@ impl Rig<'_> {
 
                 let has_changed =
                     stepper.step(Waits { fresh, contended: LOCK_TIME, overdue }, &|| brakes.are_on());
+                self.seen.has_overdue_call |= !is_any_frozen && stepper.overdue().is_some();
                 self.seen.has_hurried_call |= !is_any_frozen && stepper.overdue() > Some(ANSWER_TIME);
                 for call in stepper.take_calls() {
                     self.seen.transcript.add_call(now, call);

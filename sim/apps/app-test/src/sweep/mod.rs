@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use trial_node::Span;
 use trial_process::WriteKind;
 use trial_promises::HarmKind;
+use trial_reports::Reservation;
 use trial_reports::app::{PlannedTry, TestRecord, TryOutcome, TryRecord};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::WorldConfig;
@@ -53,6 +54,8 @@ struct Sweep<'a> {
     oddities: SortedSet<Oddity>,
     /// The reason why the first unfinished try broke off.
     blocked: Option<String>,
+    /// The same without the name of the try.
+    hindrance: Option<String>,
     /// See [`Coverage::failed_services`].
     failed_services: [bool; 3],
     /// See [`Coverage::written`].
@@ -72,6 +75,8 @@ struct Sweep<'a> {
     /// The recordings so far. Those that no record names are removed in the end.
     provisional: Vec<String>,
     failures: Vec<Failure>,
+    /// See [`Obstacle::doubt`]. They outlast the sweep, and count in the one without the scheduler.
+    doubts: Vec<Reservation>,
 }
 
 /// Starts again whenever the application turns out to need another plan or the real clock.
@@ -84,26 +89,28 @@ fn run_all(
     let mut plan = plan.clone();
     let mut numbered = 0;
     let mut harmed = Vec::new();
+    let mut doubts = Vec::new();
     loop {
         let [has_left_clock, is_called_off] = &[false; 2].map(AtomicBool::new);
         let brakes = Brakes { stop, has_left_clock, is_called_off };
-        let mut sweep = Sweep { began, numbered, ..Sweep::new(&plan, brakes, &mut *progress)? };
+        let mut sweep =
+            Sweep { began, numbered, doubts: doubts.clone(), ..Sweep::new(&plan, brakes, &mut *progress)? };
         let judged = sweep.judge(harmed.clone());
         if let Some(adapted) = sweep.adapted.take() {
             sweep.remove_unused(&sweep.provisional);
             plan = adapted;
             continue;
         }
-        let Sweep { blocked, numbered: now_numbered, .. } = sweep;
-        numbered = now_numbered;
+        let blocked = sweep.hindrance.or(sweep.blocked);
+        (numbered, doubts) = (sweep.numbered, sweep.doubts);
 
-        // The scheduler or the clock may be to blame for anything else, but harmed records are a fact.
+        // The skipped clock may be to blame for anything else, but harmed records are a fact.
         let tries = judged.iter().flat_map(|record| &record.tries);
         harmed = tries.filter(|it| it.outcome == TryOutcome::Harmed).cloned().collect();
         let why = judged.as_ref().err().map(|obstacle| obstacle.what.clone()).or(blocked);
         if let Some(why) = why
             && plan.takes_turns()
-            && harmed.is_empty()
+            && !judged.as_ref().is_ok_and(|record| record.leading.is_some())
             && !stop.load(Ordering::Relaxed)
         {
             let why = why.lines().next().unwrap_or_default().trim_end_matches('.').to_owned();
@@ -182,6 +189,7 @@ impl<'a> Sweep<'a> {
             numbered: 0,
             total: None,
             blocked: None,
+            hindrance: None,
             failed_services: [false; 3],
             written: SortedSet::new(),
             most_changed: 0,
@@ -193,6 +201,7 @@ impl<'a> Sweep<'a> {
             stall_limit: None,
             provisional: Vec::new(),
             failures: Vec::new(),
+            doubts: Vec::new(),
             oddities: SortedSet::new(),
         })
     }
@@ -217,6 +226,10 @@ impl<'a> Sweep<'a> {
             }
         };
 
+        if !plan.takes_turns() {
+            self.records[0].reservations.extend(self.doubts.iter().cloned());
+        }
+
         let all = tries::all(plan, &baseline);
         let selected = tries::select(all.clone(), plan)?;
         let in_order = |order: u64| selected.iter().map(move |it| Try { order, ..it.clone() });
@@ -233,7 +246,7 @@ impl<'a> Sweep<'a> {
 
         // One order that passes proves little about a race.
         let is_green = self.blocked.is_none() && verdict::leading(&self.records).is_none();
-        if is_green && !orders.is_empty() && !self.brakes.are_on() {
+        if is_green && !orders.is_empty() {
             let later = Vec::from_iter(orders.flat_map(in_order));
             self.total = Some(self.records.len() + later.len());
             self.try_all(&later, &baseline, jobs);
@@ -423,9 +436,17 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    fn unfinished(&mut self, it: &Try, Obstacle { what, output, .. }: Obstacle) -> TryRecord {
+    fn unfinished(&mut self, it: &Try, Obstacle { what, output, doubt, .. }: Obstacle) -> TryRecord {
+        if let Some(kind) = doubt {
+            self.doubts.push(kind.because(format!(
+                "test case {} went wrong under the scheduler ({what}), and free runs need not meet the same order of threads",
+                it.name
+            )));
+        }
+
         let why = format!("The test case {} could not be judged: {what}.", it.name);
         self.blocked.get_or_insert(why.clone());
+        self.hindrance.get_or_insert(what);
         TryRecord { outcome: TryOutcome::Missed, why: Some(why), output, ..blank_record(self.plan, it) }
     }
 
@@ -449,7 +470,7 @@ impl<'a> Sweep<'a> {
 
     /// Makes tries, and hands each result to `take` with its index. Returns the names of their recordings.
     ///
-    /// In turns, the results come in the order of the list, and none comes after `take` has called the rest off. So the machine's
+    /// In turns, the results come in the order of the list, and none comes after a failure at which `take` has called the rest off. So the machine's
     /// pace does not decide which failure is the first.
     fn make(
         &mut self,
@@ -483,10 +504,13 @@ impl<'a> Sweep<'a> {
                 sweep.note(&tries[index], attempt);
             }
 
+            let is_failure = result.as_ref().is_ok_and(|attempt| attempt.record.outcome.is_failure());
             let was_called_off = sweep.brakes.is_called_off.load(Ordering::Relaxed);
             take(sweep, index, result);
-            is_cut =
-                plan.takes_turns() && !was_called_off && sweep.brakes.is_called_off.load(Ordering::Relaxed);
+            is_cut = plan.takes_turns()
+                && is_failure
+                && !was_called_off
+                && sweep.brakes.is_called_off.load(Ordering::Relaxed);
         };
 
         pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {

@@ -4,7 +4,8 @@
 //! whether that needs anything outside the schedule. If it does, the test simply goes on. Otherwise it starts again in turns.
 //!
 //! The scheduler must never be to blame for a verdict. So the test goes back to free runs if the first run in turns has other
-//! results than the scout, or if any try breaks off. Only harmed records stand, because they are a fact.
+//! results than the scout, or if a try breaks off while none has failed. A hang or a doubtful failure is then still told,
+//! since free runs need not meet its order of threads.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

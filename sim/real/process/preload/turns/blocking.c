@@ -12,7 +12,7 @@ static long when_ready(long call, int number, const Message *message, int flags)
     long length = KERNEL(call, number, message, flags | DONT_WAIT);
     if (length >= 0 || errno != EAGAIN || flags & DONT_WAIT) return length;
     if (!is_blocking(number)) return fail(EAGAIN);
-    if (!await_file(number, call == SYS_sendmsg ? WRITABLE : READABLE)) return fail(EINTR);
+    if (await_file(number, call == SYS_sendmsg ? WRITABLE : READABLE)) return -1;
   }
 }
 
@@ -89,7 +89,7 @@ EXPORT long sendfile(int to, int from, long *offset, size_t count) {
   if (!offset || !file_of(to, SOCKET)) return REAL(sendfile)(to, from, offset, count);
 
   /* All threads share the buffer, so none may wait with it. A caller must expect a short count anyway. */
-  await_file(to, WRITABLE);
+  if (await_file(to, WRITABLE)) return -1;
   long length = pread(from, buffer, count < sizeof buffer ? count : sizeof buffer, *offset);
   if (length > 0) length = send(to, buffer, length, DONT_WAIT);
   if (length > 0) *offset += length;

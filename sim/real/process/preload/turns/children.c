@@ -13,6 +13,7 @@ typedef struct { int unused[4], id, rest[27]; } Info;
 static int naps;
 /* The last child that was seen to have ended. Its address is the key of the threads that wait for a child. */
 static int last_ended;
+static int64_t ended_at;
 
 /* Returns the id of a child that has ended, 0 if all run, or NO_CHILD. */
 static int look(void) {
@@ -33,6 +34,7 @@ static bool nap(void) {
 
   naps = ended ? 0 : naps + 1;
   last_ended = ended;
+  ended_at = turn.now;
   KERNEL(SYS_nanosleep, &(Timespec){0, MILLISECOND}, 0L);
   return true;
 }
@@ -45,6 +47,8 @@ bool outwait_children(void) {
 
 bool await_children(void) {
   if (naps > NAPS_MAX && !look()) give_up("it starts another process, which keeps running\n");
+  /* The kernel would tell of that one again and again, and so hide all later ones. */
+  if (last_ended && look() == last_ended && turn.now > ended_at + SECOND) give_up("it starts another process, and never waits for it\n");
   return nap() || (last_ended && wake(&last_ended, EVERYONE));
 }
 

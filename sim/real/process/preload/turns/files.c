@@ -31,6 +31,13 @@ EXPORT int close(int number) {
   return REAL(close)(number);
 }
 
+/* Libc closes the file without a call that we see. */
+EXPORT int fclose(void *stream) {
+  extern int fileno(void *);
+  if (me) untrack(fileno(stream));
+  return REAL(fclose)(stream);
+}
+
 static int track_copy(int number, int copy) {
   if (copy < 0 || copy == number) return copy;
   untrack(copy);
@@ -68,7 +75,7 @@ EXPORT long read(int number, void *bytes, size_t count) {
   if (file_of(number, RANDOM)) return fill_randomly(bytes, count);
 
   /* An application may wait for a pipe. A broker reads only files, and those very often. */
-  if (me && (is_application || number == STDIN) && !await_file(number, READABLE)) return fail(EINTR);
+  if (me && (is_application || number == STDIN) && await_file(number, READABLE)) return -1;
   return REAL(read)(number, bytes, count);
 }
 

@@ -66,7 +66,7 @@ EXPORT int listen(int number, int backlog) { return REAL(listen)(number, file_of
 EXPORT int accept4(int number, Address *peer, unsigned *length, int flags) {
   const File *file = file_of(number, SOCKET);
   if (!file) return REAL(accept4)(number, peer, length, flags);
-  if (!await_file(number, READABLE)) return fail(EINTR);
+  if (await_file(number, READABLE)) return -1;
 
   File accepted = {SOCKET, file->port, next_port()};
   tell(accepted.peer_port, peer, length);

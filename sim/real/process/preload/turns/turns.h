@@ -179,8 +179,9 @@ EXPORT int nanosleep(const Timespec *length, Timespec *left);
 
 /* polls.c */
 
-/* Lets other threads run until the file is READABLE or WRITABLE, unless it never blocks. Returns false if a signal ends the call. */
-bool await_file(int file, short wanted);
+/* Lets other threads run until the file is READABLE or WRITABLE, unless it never blocks. It fails
+ * after a signal or a timeout of the socket. */
+int await_file(int file, short wanted);
 
 /* sockets.c */
 

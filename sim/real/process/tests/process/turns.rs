@@ -296,7 +296,7 @@ fn only_an_application_gives_up_at_the_edge_of_the_world() {
 fn the_waits_and_random_numbers_of_other_runtimes_follow_the_schedule() {
     let [first, again, other] = [1, 1, 2].map(|seed| Program::service("runtimes", seed).run_out());
 
-    assert_eq!(first[0], "25200 4", "seven hours, and four cores");
+    assert_eq!(first[0], "28800 4", "eight hours, and four cores");
     assert_eq!(first, again);
     assert_ne!(first[1], other[1]);
 }

@@ -269,9 +269,16 @@ static void runtimes(void) {
   assert(!select(0, 0, 0, 0, &(struct timeval){HOUR, 0}));
   assert(!epoll_pwait(epoll_create1(0), &event, 1, HOUR * 1000, 0));
 
-  unsigned random, state = getpid();
+  int server = socket(AF_INET, SOCK_STREAM, 0);
+  struct sockaddr_in address = {AF_INET, htons(20000), {htonl(INADDR_LOOPBACK)}, {0}};
+  assert(!bind(server, (void *)&address, sizeof address) && !listen(server, 1));
+  assert(!setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){HOUR, 0}, sizeof(struct timeval)));
+  assert(accept(server, 0, 0) < 0 && errno == EAGAIN);
+
+  unsigned random;
+  assert(rand_r(&(unsigned){1}) == rand_r(&(unsigned){1}));
   assert(getrandom(&random, sizeof random, 0) == sizeof random);
-  printf("%ld %ld\n%x %x\n", seconds(CLOCK_MONOTONIC) - began, sysconf(_SC_NPROCESSORS_ONLN), random, rand_r(&state));
+  printf("%ld %ld\n%x\n", seconds(CLOCK_MONOTONIC) - began, sysconf(_SC_NPROCESSORS_ONLN), random);
 }
 
 static void *tick(void *unused) {
@@ -285,7 +292,10 @@ static void note_signal(int) { printf("%d\n", gettid() == getpid()); }
 static void interrupted(void) {
   assert(!sigaction(SIGTERM, &(struct sigaction){.sa_handler = note_signal}, 0));
   spawn(tick, 0);
-  assert(poll(0, 0, -1) < 0 && errno == EINTR);
+
+  sigset_t all, none;
+  assert(!sigfillset(&all) && !sigemptyset(&none) && !pthread_sigmask(SIG_BLOCK, &all, 0));
+  assert(ppoll(0, 0, 0, &none) < 0 && errno == EINTR);
 }
 
 /* Prints the simulated time that a command of a real twentieth of a second takes. */
