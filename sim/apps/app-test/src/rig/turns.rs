@@ -14,7 +14,7 @@ use trial_real_brokers::{BrokersError, Guest};
 use trial_reports::ReservationKind;
 use trial_runner::OutsideHost;
 use trial_scenarios::app_host;
-use trial_serve::ServedCluster;
+use trial_serve::{ListenerState, ServedCluster};
 use trial_workloads::conn_of;
 use trial_world::Engine;
 use trial_world::servers::{ServerError, Uplink};
@@ -144,6 +144,9 @@ impl Rig<'_> {
         let brakes = self.oversight.brakes;
         let slot = &mut self.instances[instance as usize];
         let Some((guest, running)) = slot.guest.as_mut().zip(slot.running.as_mut()) else { return Ok(()) };
+        let is_closed =
+            |to: &Endpoint| self.cluster.listener(OutsideHost::App(instance), to) == ListenerState::Refusing;
+        guest.close_ports(&is_closed).map_err(halt)?;
         let mut link = InstanceLink { instance, tap: &mut self.cluster };
         guest.take_turn(&mut running.process, now, wall_ms, &mut link, &|| brakes.are_on()).map_err(halt)?;
 

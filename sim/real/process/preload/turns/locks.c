@@ -47,7 +47,7 @@ static int unlock(void *mutex) {
 EXPORT int pthread_mutex_unlock(void *mutex) {
   if (!me) return REAL(pthread_mutex_unlock)(mutex);
   int error = unlock(mutex);
-  may_stall();
+  may_stall(false);
   return error;
 }
 

@@ -19,11 +19,15 @@ static int departed;
 /* Its address is the key of the threads that give way. */
 static char yielders;
 
-static void make_ready(Thread *thread, bool has_timed_out) {
-  thread->held_until = turn.now + delay_of(thread);
+static void release(Thread *thread, bool has_timed_out) {
   thread->wait = (Wait){.deadline = NEVER};
   thread->is_ready = true;
   thread->has_timed_out = has_timed_out;
+}
+
+static void make_ready(Thread *thread, bool has_timed_out) {
+  thread->held_until = turn.now + delay_of(thread);
+  release(thread, has_timed_out);
 }
 
 void interrupt(Thread *thread) {
@@ -60,13 +64,16 @@ Thread *add_thread(void) {
 }
 
 int wake(const void *key, int most) {
+  /* A garbage collection comes at another place in each environment, so a stall must not begin there. */
+  bool is_prompt = is_application && (me->is_helper || key == &yielders);
   for (int count = 0; count < most; count++) {
     Thread *first = 0;
     EACH(thread) {
       if (thread->wait.key == key && (!first || thread->ticket < first->ticket)) first = thread;
     }
     if (!first) return count;
-    make_ready(first, false);
+    if (is_prompt) release(first, false);
+    else make_ready(first, false);
   }
   return most;
 }

@@ -40,6 +40,7 @@ int64_t delay_of(Thread *thread) {
 }
 
 /* A thread that holds a mutex would only hold up the others too. */
-void may_stall(void) {
+void may_stall(bool is_programs_own) {
+  if (is_jvm && !is_programs_own) return;
   if (me->stall.length && !me->locks && !--me->stall.points_left) block((Wait){.deadline = turn.now + begin_stall(me)});
 }

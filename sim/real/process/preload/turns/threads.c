@@ -7,6 +7,7 @@ extern int __register_atfork(void *, void *, void (*)(void), void *) __attribute
 /* Has the same order as `threads`. */
 static struct Start { void *(*run)(void *), *argument; Handle handle; } starts[THREADS_MAX];
 static unsigned exit_key;
+bool is_jvm;
 
 /* A key's destructor also sees `pthread_exit`. It asks for a second round, so that the other destructors run before it. */
 static void finish(void *value) {
@@ -61,6 +62,7 @@ EXPORT int pthread_setname_np(Handle handle, const char *name) {
       "C1 Comp", "C2 Comp", "VM ", "Sweeper", "Service Thread", "Monitor", "Referen", "Finalizer", "Common-Cleaner"};
   if (me && starts[me - threads].handle == handle) {
     for (size_t index = 0; index < COUNT(helpers); index++) me->is_helper |= starts_with(name, helpers[index]);
+    is_jvm |= !strcmp(name, "VM Thread");
     for (const char *letter = name; *letter; letter++) {
       if (*letter < '0' || *letter > '9') me->pool = mix(me->pool, *letter);
     }

@@ -52,7 +52,7 @@ EXPORT int clock_gettime(int clock, Timespec *time) {
   if (!turn.now) return REAL(clock_gettime)(clock, time);
   if (me) {
     charge(CLOCK_EFFORT);
-    may_stall();
+    may_stall(clock == REALTIME);
   }
 
   int64_t nanos = turn.now + (clock == REALTIME || clock == REALTIME_COARSE ? turn.wall_offset : 0);

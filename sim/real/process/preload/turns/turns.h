@@ -124,8 +124,9 @@ int wake(const void *key, int most);
 
 /* Returns the time for which a thread that becomes ready must still wait. */
 int64_t delay_of(Thread *thread);
-/* Marks a place at which the system might take the CPU from the caller. */
-void may_stall(void);
+/* Marks a place at which the system might take the CPU from the caller. A JVM passes most of these for its own work too, whose
+ * amount differs between runs. */
+void may_stall(bool is_programs_own);
 
 /* signals.c */
 
@@ -154,6 +155,8 @@ void freeze(void);
 
 /* threads.c */
 
+/* True once a thread has the name of HotSpot's main helper. */
+extern bool is_jvm;
 void adopt_main_thread(void);
 EXPORT int pthread_create(Handle *handle, const void *attributes, void *(*run)(void *), void *argument);
 EXPORT int pthread_join(Handle handle, void **result);

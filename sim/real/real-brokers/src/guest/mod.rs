@@ -6,6 +6,7 @@
 mod program;
 
 use std::ffi::OsString;
+use std::fs;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
@@ -45,8 +46,7 @@ pub struct Guest {
     scheduler: Scheduler,
     core: SharedCore,
     sockets: Sockets,
-    /// The endpoint behind each listener.
-    listeners: SortedMap<Token, Endpoint>,
+    listeners: SortedMap<Token, Port>,
     /// The connections, each with its listener if the guest has opened it.
     connections: SortedMap<Token, (ConnId, Option<Token>)>,
     tokens: SortedMap<ConnId, Token>,
@@ -56,6 +56,13 @@ pub struct Guest {
     rng: Rng,
     /// See [`Guest::stall_threads`].
     stalls: (Span, u64),
+}
+
+/// A port of another host, as a socket in the guest's folder.
+struct Port {
+    to: Endpoint,
+    name: String,
+    is_closed: bool,
 }
 
 impl Guest {
@@ -82,9 +89,10 @@ impl Guest {
             folder.add_host(name, address)?;
             folder.add_host(&format!("{name}{}", Guest::DOMAIN), address)?;
             for endpoint in endpoints.iter().filter(|it| it.host.as_str() == name) {
+                let name = format!("{address}:{}", endpoint.port);
                 listeners.insert(
-                    sockets.listen_to(OWNER, format!("{address}:{}", endpoint.port))?,
-                    endpoint.clone(),
+                    sockets.listen_to(OWNER, &name)?,
+                    Port { to: endpoint.clone(), name, is_closed: false },
                 );
             }
         }
@@ -127,6 +135,27 @@ impl Guest {
     /// Lets some threads of a service stall for up to `longest`. `choice` picks those threads.
     pub fn stall_threads(&mut self, longest: Span, choice: u64) {
         self.stalls = (longest, choice);
+    }
+
+    /// Lets the process find each port closed that `is_closed` names. Otherwise a connection would succeed, and end at once.
+    pub fn close_ports(&mut self, is_closed: &dyn Fn(&Endpoint) -> bool) -> Result<()> {
+        for port in self.listeners.values_mut() {
+            if is_closed(&port.to) == port.is_closed {
+                continue;
+            }
+
+            // The kernel refuses a connection to a plain file.
+            let (place, aside) =
+                (self.folder.path(&port.name), self.folder.path(format!("closed-{}", port.name)));
+            if port.is_closed {
+                fs::rename(aside, place)?;
+            } else {
+                fs::rename(&place, aside)?;
+                fs::write(place, [])?;
+            }
+            port.is_closed = !port.is_closed;
+        }
+        Ok(())
     }
 
     /// Returns the folder with its ports, for connections that do not go through the world.
@@ -252,14 +281,14 @@ impl Guest {
         uplink: &mut dyn Uplink,
     ) -> std::result::Result<(), ServerError> {
         if let SocketEvent::Accepted(accepted) = event {
-            match uplink.connect(&self.listeners[&token]) {
+            match uplink.connect(&self.listeners[&token].to) {
                 Some(conn) => self.join(accepted, conn, Some(token)),
                 None => self.sockets.close(accepted),
             }
         }
 
         let Some(&(conn, listener)) = self.connections.get(&token) else { return Ok(()) };
-        let to = listener.map(|it| &self.listeners[&it]);
+        let to = listener.map(|it| &self.listeners[&it].to);
         match event {
             SocketEvent::Frame(frame) => {
                 uplink.send(conn, to, Message::Request(edge::request(frame.clone())?), frame)?
