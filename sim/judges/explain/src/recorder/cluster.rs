@@ -67,7 +67,10 @@ impl Recorder {
         for &id in broker.changed_replicas() {
             let Some((partition, from)) = self.replica(at, host, broker, id) else { continue };
             broker.batches(disk, id, from, &mut |view| {
-                let batch = BatchId { crc: view.crc, timestamp: view.max_timestamp as u32 };
+                let batch = self
+                    .requests
+                    .resends
+                    .known_as(BatchId { crc: view.crc, timestamp: view.max_timestamp as u32 });
                 let offsets = Offsets { first: view.base_offset, end: view.last_offset + 1 };
                 let kind = match (view.control, view.transactional) {
                     (true, _) => BatchKind::Marker,

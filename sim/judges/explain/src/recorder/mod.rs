@@ -6,6 +6,7 @@ mod coordinators;
 mod decisions;
 mod outside;
 mod requests;
+mod resends;
 mod roster;
 mod share;
 

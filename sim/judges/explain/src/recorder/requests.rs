@@ -11,6 +11,7 @@ use trial_wire::{Batch, RequestKind, ResponseKind, TopicName, Uuid};
 use trial_world::HostId;
 
 use super::outside::OutsideRequest;
+use super::resends::{Resends, is_of_kafkajs};
 use super::share::ShareRequest;
 use super::{Recorder, slot};
 
@@ -21,6 +22,7 @@ pub(super) struct InFlight {
     connections: Vec<SortedMap<ConnId, Connection>>,
     /// The number of requests so far.
     count: u32,
+    pub resends: Resends,
 }
 
 #[derive(Clone)]
@@ -60,7 +62,7 @@ impl Recorder {
         let waiting = Waiting {
             call,
             correlation_id: request.correlation_id,
-            batches: self.batches(call, &request.body),
+            batches: self.batches(HostIndex(host.0), call, &request.body),
             outside: is_outside.then(|| self.outside_request(conn, call, request)).flatten(),
             share: self.share_request(&request.body),
         };
@@ -87,6 +89,7 @@ impl Recorder {
     }
 
     pub(super) fn close_all(&mut self, at: Time, host: HostId) {
+        self.requests.resends.forget(HostIndex(host.0));
         for waiting in std::mem::take(self.connections(host)).into_values().flat_map(|it| it.waiting) {
             self.end(at, host, waiting, RequestOutcome::SenderStopped);
         }
@@ -125,6 +128,10 @@ impl Recorder {
             if outcome != RequestOutcome::Answered {
                 attempt.outcome = outcome;
             }
+            // A client that has hung up itself may have ended, and its successor's records are no retry.
+            if matches!(attempt.outcome, RequestOutcome::Disconnected | RequestOutcome::Refused(_)) {
+                self.requests.resends.failed((HostIndex(host.0), *partition), attempt.batch);
+            }
             self.push(at, HostIndex(host.0), Fact::Produced(*partition, *attempt));
         }
 
@@ -136,14 +143,26 @@ impl Recorder {
         }
     }
 
-    fn batches(&self, call: SentRequest, request: &RequestKind) -> Vec<(PartitionIndex, Attempt)> {
+    fn batches(
+        &mut self,
+        host: HostIndex,
+        call: SentRequest,
+        request: &RequestKind,
+    ) -> Vec<(PartitionIndex, Attempt)> {
         let RequestKind::Produce(produce) = request else { return Vec::new() };
         let mut batches = Vec::new();
         for topic in &produce.topic_data {
             batches.extend(topic.partition_data.iter().filter_map(|data| {
-                let header = Batch::peek(data.records.as_ref()?).ok()?;
+                let partition = self.addressed(&topic.name, topic.topic_id, data.index)?;
+                let bytes = data.records.as_ref()?;
+                let header = Batch::peek(bytes).ok()?;
+
+                let mut batch = BatchId { crc: header.crc, timestamp: header.max_timestamp as u32 };
+                if is_of_kafkajs(&header) && self.recording.roster.is_outside(host) {
+                    batch = self.requests.resends.sent((host, partition), batch, bytes);
+                }
                 let attempt = Attempt {
-                    batch: BatchId { crc: header.crc, timestamp: header.max_timestamp as u32 },
+                    batch,
                     records: header.record_count.unsigned_abs(),
                     to: call.to,
                     sent: call.sent,
@@ -152,7 +171,7 @@ impl Recorder {
                     outcome: RequestOutcome::Answered,
                     offset: Offset::UNKNOWN,
                 };
-                Some((self.addressed(&topic.name, topic.topic_id, data.index)?, attempt))
+                Some((partition, attempt))
             }));
         }
         batches
