@@ -63,6 +63,8 @@ pub struct TestRecord {
     pub checked: Vec<String>,
     /// The limits of the verdict, as sentences.
     pub not_checked: Vec<String>,
+    /// The same limits, each with its kind.
+    pub typed_notes: Vec<Reservation>,
     /// The longest stall of all tries.
     pub longest_stall_ns: u64,
     /// The work of `--for`; absent if there was no search.
@@ -262,7 +264,10 @@ impl TestRecord {
     /// Adds a reservation. One that cannot change the verdict is only a limit.
     pub fn add(&mut self, reservation: Reservation) {
         match reservation.kind.fate() {
-            Fate::Note => self.not_checked.push(reservation.what),
+            Fate::Note => {
+                self.not_checked.push(reservation.what.clone());
+                self.typed_notes.push(reservation);
+            }
             Fate::Warning | Fate::Inconclusive => self.reservations.push(reservation),
         }
     }

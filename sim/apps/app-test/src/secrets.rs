@@ -111,7 +111,8 @@ impl Secrets {
             .chain(&mut record.why_real_clock)
             .chain(&mut record.remarks)
             .chain(&mut record.checked);
-        let reservations = record.reservations.iter_mut().map(|it| &mut it.what);
+        let reservations =
+            record.reservations.iter_mut().chain(&mut record.typed_notes).map(|it| &mut it.what);
         let doubts = record.search.iter_mut().flat_map(|it| &mut it.unconfirmed);
         for text in sentences.chain(&mut record.not_checked).chain(doubts).chain(reservations) {
             *text = self.output(text);
