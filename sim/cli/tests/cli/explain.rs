@@ -311,6 +311,11 @@ fn the_report_of_why_has_a_command_that_gives_the_same_run() {
         let command = command.replace("<span class=\"flag\">", "").replace("</span>", "");
 
         let code = i32::from(record["verdict"] == "fail");
-        case.says(&format!("{command} --no-reruns"), code, &[record["trace_hash"].as_str().unwrap()]);
+        // A page's commands start from its folder.
+        Case(case.0.join(report)).says(
+            &format!("{command} --no-reruns"),
+            code,
+            &[record["trace_hash"].as_str().unwrap()],
+        );
     }
 }

@@ -338,6 +338,9 @@ fn the_repeat_command_works_from_another_folder() {
         let [hash, repeat, page] =
             shell(&home, &format!("cat ./-a* | \"$0\" run {source} --seed 3 --corpus 'my words'"));
         assert_eq!(shell(&elsewhere, &repeat)[0], hash, "{repeat}");
-        assert!(home.join(page).is_file());
+        let page = std::fs::read_to_string(home.join(page)).unwrap();
+        let (_, command) = page.rsplit_once("<pre class=\"command\">trial run ").unwrap();
+        let command = command.replace("<span class=\"flag\">", "").replace("</span>", "");
+        assert!(command.contains("--seed 3") && command.contains("my words"), "{command}");
     }
 }

@@ -186,5 +186,11 @@ fn without_secrets(record: &RunRecord) -> Result<RunRecord> {
 
     let mut value = serde_json::to_value(record)?;
     mask(&mut value);
-    Ok(serde_json::from_value(value)?)
+
+    // The JSON form leaves the concerns out.
+    let mut masked: RunRecord = serde_json::from_value(value)?;
+    for (copy, original) in masked.reservations.iter_mut().zip(&record.reservations) {
+        copy.concern.clone_from(&original.concern);
+    }
+    Ok(masked)
 }

@@ -27,6 +27,8 @@ struct Strike {
     kind: FaultKind,
     is_fault: bool,
     delay: Option<Span>,
+    /// Only this has the size of a slow disk, a limit or a skew.
+    what: String,
     hosts: Vec<HostIndex>,
     links: Vec<(HostIndex, HostIndex)>,
 }
@@ -62,6 +64,7 @@ impl SharedNames {
                 kind: fault.kind,
                 is_fault: fault.is_fault(),
                 delay: fault.delay,
+                what: fault.what.clone(),
                 hosts: numbering.hosts(&fault.hosts),
                 links: fault
                     .links

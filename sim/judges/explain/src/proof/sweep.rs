@@ -107,8 +107,12 @@ fn boldest(group: &[Suspect]) -> RunEdit {
 
 /// A new reservation means that a fault no longer struck, or that something went unjudged.
 fn has_new_reservation(before: &[Reservation], after: &[Reservation]) -> bool {
+    // Without a concern, one that has changed may be about anything, and so counts as new.
+    let is_same = |one: &Reservation, other: &Reservation| {
+        one.is_like(other) && (one.concern.is_some() || one == other)
+    };
     let count =
-        |all: &[Reservation], one: &Reservation| all.iter().filter(|other| other.is_like(one)).count();
+        |all: &[Reservation], one: &Reservation| all.iter().filter(|other| is_same(one, other)).count();
     after.iter().any(|reservation| count(after, reservation) > count(before, reservation))
 }
 
@@ -147,6 +151,7 @@ mod tests {
             (vec![missed(1), unjudged()], true),
             (vec![missed(1)], true),
             (vec![unjudged(), unjudged()], true),
+            (vec![NotJudged.because("a query".to_owned())], true),
             (vec![FaultMissed.because("lag".to_owned())], true),
         ] {
             assert_eq!(has_new_reservation(&before, &after), is_new, "{after:?}");

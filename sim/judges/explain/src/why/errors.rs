@@ -84,8 +84,10 @@ impl Inquiry<'_> {
 /// Returns true if the thing that did not recover has got this error.
 fn names(pending: &Pending, error: &str) -> bool {
     // A process that failed or cannot start leaves only its own message, as a real one does.
-    let quotes_process =
-        matches!(pending.symptom, Symptom::BrokerDown | Symptom::ClientDown | Symptom::ServiceStarting);
+    let quotes_process = matches!(
+        pending.symptom,
+        Symptom::BrokerDown | Symptom::ClientDown | Symptom::ServiceStarting | Symptom::ServiceFailed
+    );
     let is_in_message =
         quotes_process && pending.reason.as_ref().is_some_and(|message| message.contains(error));
     is_in_message || pending.error.as_deref() == Some(error)
