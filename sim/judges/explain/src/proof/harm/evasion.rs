@@ -12,6 +12,7 @@ impl Harm<'_> {
     /// Returns true if a run may be free of the harm only because it went wrong in a new way.
     pub fn breaks_otherwise(&self, before: &RunRecord, after: &RunRecord) -> bool {
         shirks(before, after)
+            || unsettles_quorum(before, after)
             || self.is_only_renamed(before, after)
             || (self.is_about_unread() && after.unread_records() > before.unread_records())
             || self
@@ -52,6 +53,15 @@ impl Harm<'_> {
                 || (it.is_about_recovery() && it.facts.group.is_some())
         })
     }
+}
+
+/// Returns true if controllers now replace each other all the time. None of them lasts long enough to fence a broker, which hides
+/// what a change of leaders would do.
+fn unsettles_quorum(before: &RunRecord, after: &RunRecord) -> bool {
+    // A fault may cost a few more elections in one run than in another.
+    const BY_CHANCE: usize = 10;
+    let terms = |run: &RunRecord| run.timeline.lanes.iter().map(|lane| lane.controller.len()).sum::<usize>();
+    terms(after) > 2 * terms(before) + BY_CHANCE
 }
 
 /// Returns true if producers or consumers now wait so much longer that a wait of `size_ns` has only moved, or if

@@ -1,7 +1,7 @@
 //! The size of each kind of harm, and the judgement of a changed run.
 
 use trial_run_record::{
-    GroupFigures, Leaderless, Mishandled, Mishandling, Note, PipelineRecord, Reason, ReasonKind,
+    GroupFigures, Lane, Leaderless, Mishandled, Mishandling, Note, PipelineRecord, Reason, ReasonKind,
 };
 
 use super::harm::Relief::{self, Gone, Shrinks, Stays, Unclear};
@@ -338,6 +338,10 @@ fn a_change_that_does_less_work_or_other_harm_shows_nothing() {
         run.notes.push(Note { count: 1, unread: true, what: String::new() });
     }
 
+    fn elect(run: &mut RunRecord, terms: usize) {
+        run.timeline.lanes.push(Lane { controller: vec![(0, 0); terms], ..Lane::default() });
+    }
+
     type Changes<'a> = &'a [(fn(&mut RunRecord), Relief)];
     let check = |trouble: Trouble, harm, changes: Changes<'_>| {
         let found = Vec::from_iter(changes.iter().map(|(change, _)| judge(trouble.clone(), harm, *change)));
@@ -359,6 +363,8 @@ fn a_change_that_does_less_work_or_other_harm_shows_nothing() {
                 },
                 Gone,
             ),
+            (|run| elect(run, 10), Gone),
+            (|run| elect(run, 11), Unclear),
             (|run| run.acked_records = 400, Gone),
             (|run| run.acked_records = 399, Unclear),
             (|run| (run.scheduled_records, run.acked_records) = (600, 200), Gone),
