@@ -72,13 +72,13 @@ EXPORT long writev(int number, const Slice *slices, int count) {
 
 EXPORT long sendmsg(int number, const Message *message, int flags) {
   if (file_of(number, SOCKET)) return transfer(SYS_sendmsg, number, message->slices, message->count, flags);
-  if (me && message->name) reach_out("a port of UDP", "");
+  if (me && message->name) reach_out_to(message->name);
   return REAL(sendmsg)(number, message, flags);
 }
 
 EXPORT long sendto(int number, void *bytes, size_t count, int flags, const void *address, unsigned length) {
   if (file_of(number, SOCKET)) return send(number, bytes, count, flags);
-  if (me && address) reach_out("a port of UDP", "");
+  if (me && address) reach_out_to(address);
   return REAL(sendto)(number, bytes, count, flags, address, length);
 }
 

@@ -36,6 +36,8 @@ void reach_out(const char *kind, const char *name) {
   if (is_application) give_up(why);
 }
 
+void reach_out_to(const void *address) { reach_out(*(const uint16_t *)address == UNIX ? "a Unix socket" : "a port of UDP", ""); }
+
 static int tell(uint16_t port, Address *address, unsigned *length) {
   if (!address) return 0;
   if (*length >= sizeof *address) *address = (Address){IPV4, __builtin_bswap16(port), {127, 0, 0, 1}, {0}};
@@ -77,7 +79,7 @@ EXPORT int accept(int number, Address *peer, unsigned *length) { return accept4(
 
 EXPORT int connect(int number, const Address *address, unsigned length) {
   File *file = file_of(number, SOCKET);
-  if (me && !file && address && address->family) reach_out(address->family == UNIX ? "a Unix socket" : "a port of UDP", "");
+  if (me && !file && address && address->family) reach_out_to(address);
   if (!file) return REAL(connect)(number, address, length);
   file->peer_port = __builtin_bswap16(address->port);
 

@@ -188,8 +188,10 @@ int await_file(int file, short wanted);
 
 /* sockets.c */
 
-/* Trial then runs an application on the real clock. Any other program has no way out. */
+/* Trial then runs an application without the scheduler. Any other program has no way out. */
 void reach_out(const char *kind, const char *name);
+/* The same for a socket that is not TCP. An address begins with its family. */
+void reach_out_to(const void *address);
 
 /* blocking.c */
 
