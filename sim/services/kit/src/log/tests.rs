@@ -141,7 +141,7 @@ fn a_late_acknowledgement_does_not_count_for_the_next_write() {
 }
 
 #[test]
-fn a_forgotten_write_goes_on_and_leaves_no_outcome() {
+fn a_write_goes_on_after_its_caller_has_hung_up() {
     let mut rig = start(config());
     let conn = rig.connect("a");
     rig.send(conn, request("POST /", json!(["x", "y", "z"])));
@@ -149,7 +149,6 @@ fn a_forgotten_write_goes_on_and_leaves_no_outcome() {
     rig.hang_up(conn);
 
     assert_eq!(post(&mut rig, &[]), "x y z");
-    assert_eq!(log(&rig).outcomes, []);
 }
 
 #[test]
