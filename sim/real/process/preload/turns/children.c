@@ -4,13 +4,16 @@
  * takes longer may need those threads to feed it. */
 #include "turns.h"
 
-enum { ANY = 0, DONT_WAIT = 1, ENDED = 4, LEAVE = 0x1000000, NO_CHILD = -1 };
-/* Each nap takes a real millisecond. */
-enum { NAPS_ALONE = 1000, NAPS_MAX = 5000 };
+enum { ANY = 0, DONT_WAIT = 1, ENDED = 4, LEAVE = 0x1000000, NO_CHILD = -1, REAL_MONOTONIC = 1 };
+/* Each nap takes at least a real millisecond. */
+enum { NAPS_ALONE = 1000 };
+/* In real time, since naps are longer on a busy machine, and Trial takes ten seconds of them for a hang. */
+#define PATIENCE (5 * SECOND)
 
 typedef struct { int unused[4], id, rest[27]; } Info;
 
 static int naps;
+static int64_t first_nap_at;
 /* The last child that was seen to have ended. Its address is the key of the threads that wait for a child. */
 static int last_ended;
 static int64_t ended_at;
@@ -27,11 +30,18 @@ static int look(void) {
   return info.id;
 }
 
+static int64_t real_now(void) {
+  Timespec time = {0};
+  KERNEL(SYS_clock_gettime, REAL_MONOTONIC, &time);
+  return time.seconds * SECOND + time.nanos;
+}
+
 /* Returns false if there is nothing to wait for. A child's end gets one more nap, in which the handler of SIGCHLD can run. */
 static bool nap(void) {
   int ended = look();
   if (ended == NO_CHILD || (ended && ended == last_ended)) return false;
 
+  if (!naps) first_nap_at = real_now();
   naps = ended ? 0 : naps + 1;
   last_ended = ended;
   ended_at = turn.now;
@@ -46,7 +56,7 @@ bool outwait_children(void) {
 }
 
 bool await_children(void) {
-  if (naps > NAPS_MAX && !look()) give_up("it starts another process, which keeps running\n");
+  if (naps > NAPS_ALONE && real_now() - first_nap_at > PATIENCE && !look()) give_up("it starts another process, which keeps running\n");
   /* The kernel would tell of that one again and again, and so hide all later ones. */
   if (last_ended && look() == last_ended && turn.now > ended_at + SECOND) give_up("it starts another process, and never waits for it\n");
   return nap() || (last_ended && wake(&last_ended, EVERYONE));
