@@ -54,7 +54,7 @@ impl Inquiry<'_> {
         for reason in &outage.reasons {
             let from = Time(reason.from_ns);
             // Other steps tell a leader that is down from none at all.
-            let what = if reason.kind == ReasonKind::NoLeader { "no working leader" } else { &reason.what };
+            let what = reason.what.replace("no leader", "no working leader");
             self.say(from, format!("{}: {what}", period(from, Time(reason.to_ns))));
         }
 

@@ -176,7 +176,10 @@ fn outages() {
     outage("a crash loop", looping);
 
     let blamed = |outage: &mut Outage| {
-        outage.reasons = vec![reason(ReasonKind::NoLeader, 10_000, 20_000)];
+        outage.reasons = vec![Reason {
+            what: "it had no leader".to_owned(),
+            ..reason(ReasonKind::NoLeader, 10_000, 20_000)
+        }];
         outage.faults = vec![1, 2];
         outage.to_ns = None;
     };
