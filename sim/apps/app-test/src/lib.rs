@@ -13,7 +13,7 @@
 //! the cluster, ports and processes of a try. Tries run side by side, unless they disturb each other, as
 //! through a fixed port.
 //!
-//! Where it can, the application *takes turns* under the seeded scheduler, so that a try repeats (`sweep::schedule`, `rig::turns`).
+//! The application *takes turns* under the seeded scheduler where it can, so that a try repeats (`sweep::schedule`, `rig::turns`).
 //! Otherwise it runs freely, on a clock that skips while it is idle. One that waits for another service looks idle too. So if it has a TCP connection to anything but
 //! the cluster and the proxies, or its tries share a database without a proxy, its clock runs at most 10 times as fast. If its waits do not
 //! follow the skips, the test starts again on the real clock. `real_time` keeps a database's or a service's own clock from making a try red.
