@@ -74,13 +74,17 @@ def test_a_slow_service_uses_up_no_timeout():
 
 def test_a_process_outside_the_command_is_not_hit(tmp_path):
     """The command only hands its job to a daemon, as `docker run` does."""
-    daemon = 'while read -r servers <job && [ "$servers" != end ]; do kill $last; KAFKA_BOOTSTRAP_SERVERS=$servers "$@" & last=$!; done; kill $last'
+    daemon = 'while read -r servers; do kill -9 $last; KAFKA_BOOTSTRAP_SERVERS=$servers "$@" & last=$!; done; kill -9 $last'
     os.mkfifo(tmp_path / "job")
-    with subprocess.Popen(["sh", "-c", daemon, "daemon", *HABITS, "none"], cwd=tmp_path, stderr=subprocess.DEVNULL):
-        ran = run(ONE_CASE, ["sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS >job; sleep 1000000"], tmp_path)
-        (tmp_path / "job").write_text("end\n")
 
-    assert ran.returncode == 2 and "`docker run`" in json.loads(ran.stdout)["why"]
+    # While this test holds the pipe open for writing, the daemon meets no end of file between two jobs.
+    with (tmp_path / "job").open("r+b", buffering=0) as held, (tmp_path / "job").open() as jobs:
+        with subprocess.Popen(["sh", "-c", daemon, "daemon", *HABITS, "none"], stdin=jobs, stderr=subprocess.DEVNULL), held:
+            ran = run(ONE_CASE, ["sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS >job; sleep 1000000"], tmp_path)
+
+    result = json.loads(ran.stdout)
+    assert ran.returncode == 2 and "`docker run`" in result["why"], result["why"]
+    assert "is no child of the command" in result["why_real_clock"]
 
 
 def test_a_mistyped_input_gets_no_other_advice():

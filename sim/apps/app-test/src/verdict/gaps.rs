@@ -11,7 +11,6 @@ use trial_text::format::{counted, listed};
 use super::{Coverage, NO_SEARCH, quoted, without_ids};
 use crate::baseline::Baseline;
 use crate::conduct::Conduct;
-use crate::plan::Drive;
 use crate::tries::{OUTAGE_MAX_SLOW, selects};
 use crate::words::seconds;
 use crate::{TestPlan, stall_limit};
@@ -119,9 +118,7 @@ fn kind_of_fault(name: &str) -> &str {
 /// Lists the processes and connections that were out of the faults' reach.
 fn escapes(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
     let mut all = Vec::new();
-    // A reader keeps its connections, so Trial sees them wherever it can look.
-    let sees_connections = cfg!(target_os = "linux") && plan.drive() == Drive::Streams && !plan.takes_turns();
-    if sees_connections && !baseline.has_own_connection {
+    if baseline.works_outside(plan) {
         all.push(
             "the process that talks to Kafka is not the command or one of its children, so kills and pauses missed it; \
              start it directly, without `docker run`, `sudo` or a service manager"
