@@ -2,7 +2,7 @@
 
 use trial_reports::{Reservation, ReservationKind};
 
-use crate::chain::Chain;
+use crate::chain::{Chain, Verb};
 use crate::diagnosis::Evidence;
 use crate::plan::Drive;
 use crate::rig::Seen;
@@ -44,7 +44,9 @@ fn of_faults(cluster: &[Reservation], script: &Script, seen: &Seen) -> Vec<Reser
 
     // A default chain aims at every kind of request, but whoever spells one out counts on each step.
     if let Script::Chain(chain @ Chain { title: None, .. }) = script {
-        let missed = chain.steps().filter(|step| seen.played.iter().all(|round| !round.contains(step)));
+        // A sound application gives `kill-at-risk` no reason to fire.
+        let counted = chain.steps().filter(|step| step.verb != Verb::KillAtRisk);
+        let missed = counted.filter(|step| seen.played.iter().all(|round| !round.contains(step)));
         all.extend(
             missed.map(|step| ReservationKind::FaultMissed.because(format!("the step {step} never fired"))),
         );

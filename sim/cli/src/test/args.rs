@@ -171,8 +171,8 @@ pub struct TestArgs {
     /// the fault, its timeouts and a refresh of its metadata explain]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_stall: Option<Span>,
-    /// After the default test cases, search with combined faults until the test has taken this long. Shrinking a late
-    /// failure can take a minute or two more.
+    /// After the default test cases, search with combined faults until the test has taken this long, and for at least
+    /// half of it. Shrinking a late failure can take a minute or two more.
     #[arg(long = "for", value_name = "TIME", value_parser = parse_span, conflicts_with = "list")]
     pub search_for: Option<Span>,
     /// Run the application once without faults, and list the test cases instead of running them.

@@ -7,6 +7,7 @@
 mod backlog;
 mod play;
 mod repertoire;
+mod risk;
 mod search;
 mod step;
 #[cfg(test)]
@@ -72,6 +73,13 @@ impl Chain {
         let is_told_by_step = self.about.is_none() && self.steps().count() <= TOLD_MAX;
         is_told_by_step
             && self.steps().next().is_some_and(|step| step.verb == Verb::Cold || step.verb.hits_process())
+    }
+
+    /// Returns the round alone in which a record was at risk, if this chain was played and has others too.
+    pub fn round_at_risk(&self) -> Option<Chain> {
+        let round =
+            self.rounds.iter().find(|round| round.iter().any(|step| step.verb == Verb::KillAtRisk))?;
+        (self.rounds.len() > 1).then(|| Chain::new(vec![round.clone()]))
     }
 
     /// Lists the chains that may fail for the same reason with fewer steps, the boldest first.

@@ -9,6 +9,7 @@ use trial_serve::FaultId;
 use trial_text::quantity::format_span;
 
 use super::repertoire::proxied_kind;
+use super::risk::Risk;
 use super::{Chain, Repertoire, Step, Verb, backlog};
 use crate::input::KEYS;
 use crate::obstacle::Halt;
@@ -39,6 +40,10 @@ struct Performance<'p, 'r, 'a> {
     first_strike: Option<Time>,
     /// The faults of this round that wait for a request.
     armed: Vec<(FaultId, Step)>,
+    /// Made for the first `kill-at-risk`, and dropped when one fires.
+    risk: Option<Risk<'a>>,
+    /// That step of this round, until it has fired.
+    waiting_kill: Option<Step>,
     /// The steps of this round that found nothing to act on.
     idle: Vec<Step>,
     /// True while a proxy waits for the commit that it should hit.
@@ -65,6 +70,7 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
         return Err(Halt::because(format!("the step {step} does not suit this application; leave it out")));
     }
 
+    player.rig.stalls_in_own_code = chain.has(Verb::Stall);
     if !chain.has(Verb::Cold) {
         player.feed.shorten_first_wave();
         player.warm_up()?;
@@ -78,6 +84,8 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
         repertoire,
         first_strike: None,
         armed: Vec::new(),
+        risk: None,
+        waiting_kill: None,
         idle: Vec::new(),
         has_trap: false,
         standing: Vec::new(),
@@ -119,22 +127,32 @@ impl Performance<'_, '_, '_> {
 
         // A fault may bring about the request for which another one waits.
         loop {
-            let waiting = self.armed.len();
+            let waiting = self.waiting();
             while self.player.rig.now() < self.busy_until {
                 self.tick()?;
             }
-            self.wait(REACTION, &|it| it.armed.len() < waiting || it.has_caught_up())?;
-            self.wait(HEARTBEAT, &|it| it.armed.len() < waiting || waiting == 0)?;
-            if self.armed.len() == waiting {
+            self.wait(REACTION, &|it| it.waiting() < waiting || (it.has_caught_up() && !it.has_suspects()))?;
+            self.wait(HEARTBEAT, &|it| it.waiting() < waiting || it.armed.is_empty())?;
+            if self.waiting() == waiting {
                 break;
             }
         }
 
+        self.idle.extend(self.waiting_kill.take());
         let has_struck = |step: &&Step| {
             !self.idle.contains(step) && self.armed.iter().all(|(_, waiting)| waiting != *step)
         };
         self.player.rig.seen.played.push(steps.iter().filter(has_struck).copied().collect());
         self.end_round()
+    }
+
+    /// Counts the faults of this round that have yet to strike.
+    fn waiting(&self) -> usize {
+        self.armed.len() + usize::from(self.waiting_kill.is_some())
+    }
+
+    fn has_suspects(&self) -> bool {
+        self.waiting_kill.is_some() && self.risk.as_ref().is_some_and(Risk::has_suspects)
     }
 
     fn end_round(&mut self) -> Result<(), Halt> {
@@ -178,6 +196,7 @@ impl Performance<'_, '_, '_> {
             Verb::Cold => return Ok(()),
             Verb::Wait => return self.wait(Patience::exactly(time), &|_| false).map(drop),
             Verb::Steady => return self.start_steady(time),
+            Verb::KillAtRisk => return self.watch(step),
             Verb::Input => {
                 self.wave();
                 return Ok(());
@@ -207,6 +226,51 @@ impl Performance<'_, '_, '_> {
         self.first_strike.get_or_insert(began);
         let rig = &mut *self.player.rig;
         rig.event(step.words(&rig.who(rig.plan.instances_of(rig.target).start)));
+        Ok(())
+    }
+
+    /// The watch itself counts as a strike, since it shows that no kill could have done harm. Only one such kill fires in a chain,
+    /// because each further one would cost a start and show the same.
+    fn watch(&mut self, kill: &Step) -> Result<(), Halt> {
+        if self.player.rig.clients.watcher.is_none() {
+            let Repertoire { plan, baseline, .. } = self.repertoire;
+            self.player.rig.start_watcher()?;
+            self.risk = Some(Risk::new(plan.promise, &baseline.outputs));
+        }
+
+        self.first_strike.get_or_insert(self.player.rig.now());
+        self.waiting_kill = Some(*kill);
+        Ok(())
+    }
+
+    /// Any instance may hold the record, so all are killed.
+    fn kill_if_at_risk(&mut self) -> Result<(), Halt> {
+        let rig = &mut *self.player.rig;
+        let (Some(kill), Some(risk), Some(watcher)) =
+            (self.waiting_kill, &mut self.risk, &mut rig.clients.watcher)
+        else {
+            return Ok(());
+        };
+
+        for entry in watcher.entries.drain(..) {
+            if entry.topic().is_some_and(|topic| rig.plan.is_stream(topic)) {
+                risk.add_input(entry);
+            } else {
+                risk.add_output(entry);
+            }
+        }
+        if !risk.has_open_inputs() || !risk.look(&rig.reading().committed()) {
+            return Ok(());
+        }
+
+        (self.risk, self.waiting_kill) = (None, None);
+        let downtime = kill.time.unwrap_or_default();
+        self.busy_until = self.busy_until.max(rig.now() + downtime);
+        for (instance, _) in rig.live_instances() {
+            if rig.is_running(instance) {
+                rig.inject(&json!({ "kill": app_host(instance), "for": format_span(downtime) }))?;
+            }
+        }
         Ok(())
     }
 
@@ -358,6 +422,6 @@ impl Performance<'_, '_, '_> {
             self.busy_until = self.busy_until.max(at + step.time.unwrap_or_default());
             false
         });
-        Ok(())
+        self.kill_if_at_risk()
     }
 }

@@ -11,6 +11,7 @@ use trial_node::Span;
 use trial_process::WriteKind;
 use trial_wire::{ApiKey, ErrorCode};
 
+use super::risk::Risk;
 use super::{Chain, Role, Step, Verb};
 use crate::baseline::Baseline;
 use crate::conduct::{Conduct, LONG_ABSENCE_MIN};
@@ -107,6 +108,7 @@ impl<'a> Repertoire<'a> {
             }
             Verb::EmptyTransaction => reads_stream && super::backlog::may_configure(plan),
             Verb::AbortedInput | Verb::CommittedInput => reads_stream,
+            Verb::KillAtRisk => Risk::is_visible(*self),
             Verb::Stall => plan.takes_turns(),
             Verb::Join => conduct.join.is_some() && !plan.has_fixed_address(),
             _ if let Some(kind) = proxied_kind(step.verb) => baseline.proxied[app].contains(&kind),
@@ -296,21 +298,32 @@ impl<'a> Repertoire<'a> {
         let conduct = self.conduct();
         let (kill, fetch) = (Step { verb: Verb::Kill, ..self.restart() }, conduct.fetch_api());
 
-        let mut steps = Vec::from_iter(conduct.commit().map(|commit| kill.after(commit)));
+        // Where Trial can wait for the right moment, a kill at any other is a waste.
+        let needs_kills = self.kill_at_risk().is_none();
+        let mut steps =
+            Vec::from_iter(conduct.commit().filter(|_| needs_kills).map(|commit| kill.after(commit)));
         if self.plan.drive() == Drive::Streams {
             steps.push(self.restart().after(fetch));
         }
         steps.extend([Verb::Join.step(), self.restart()]);
         if conduct.sends(ApiKey::Produce) {
-            steps.extend([kill, self.restart()].map(|step| step.before(ApiKey::Produce)));
+            steps.push(self.restart().before(ApiKey::Produce));
+            steps.extend(needs_kills.then_some(kill.before(ApiKey::Produce)));
         }
         steps.into_iter().filter_map(|step| self.fitted(step)).collect()
     }
 
+    pub fn kill_at_risk(&self) -> Option<Step> {
+        self.fitted(Step { verb: Verb::KillAtRisk, ..self.restart() })
+    }
+
     fn slow_threads(&self) -> Vec<Chain> {
         let Some(stall) = self.fitted(Verb::Stall.lasting(1)) else { return Vec::new() };
-        let mut rounds =
-            Vec::from_iter(self.races().into_iter().take(RACES_BY_DEFAULT).map(|fault| vec![stall, fault]));
+        let kill = self.kill_at_risk();
+        let mut rounds = Vec::from_iter(kill.map(|kill| vec![stall, kill, Verb::Steady.lasting(2)]));
+        for fault in self.races().into_iter().take(RACES_BY_DEFAULT - rounds.len()) {
+            rounds.push([stall].into_iter().chain(kill).chain([fault]).collect());
+        }
         if rounds.is_empty() {
             rounds.push(vec![stall]);
         }

@@ -4,13 +4,14 @@
 //! request is then paired with a round that brought this request about. Rounds after which the application did something new
 //! get further steps at random.
 //!
-//! Under the scheduler, every second chain looks for races instead. In each of its rounds some threads stall, while a fault ends
-//! or moves the application's work. Each chain runs under an order of threads of its own.
+//! Under the scheduler, two chains in three look for races instead. In each of their rounds some threads stall. One of the two
+//! only waits for a record to be at risk, which is cheap. The other ends or moves the application's work in each round, which
+//! costs a start. Each chain runs under an order of threads of its own.
 
 use trial_faults::{AIMED_APIS, Point};
 use trial_node::{Rng, Span};
 use trial_sorted::{Sort, SortedSet};
-use trial_wire::ApiKey;
+use trial_wire::{ApiKey, ErrorCode};
 
 use super::step::ROLES;
 use super::{Chain, Repertoire, Role, Step, Verb};
@@ -20,6 +21,10 @@ use crate::rig::Reaction;
 /// More rounds save starts, but some bugs need a young client or log.
 const ROUNDS_MAX: u64 = 6;
 
+/// The rounds of a chain that looks for races, with and without starts.
+const COSTLY_RACES: usize = 4;
+const CHEAP_RACES: usize = 9;
+
 /// The most steps of a round that is built on.
 const STEPS_MAX: usize = 4;
 
@@ -27,6 +32,8 @@ const STEPS_MAX: usize = 4;
 pub(crate) struct Search<'a> {
     repertoire: Repertoire<'a>,
     rng: Rng,
+    /// The number of chains so far.
+    drawn: usize,
     /// The disturbances that have not been tried alone.
     singles: Vec<Step>,
     /// The faults of requests that are left in this pass through all of them.
@@ -45,6 +52,7 @@ impl<'a> Search<'a> {
         Search {
             repertoire,
             rng: Rng::named(repertoire.plan.selection.seed, "search"),
+            drawn: 0,
             singles: disturbances(&repertoire),
             agenda: Vec::new(),
             apis: repertoire.conduct().apis.clone(),
@@ -56,10 +64,26 @@ impl<'a> Search<'a> {
 
     /// Returns the next chain to try. It is empty if the user has skipped all that was drawn.
     pub fn draw(&mut self) -> Chain {
-        let seeks_races = self.repertoire.fitted(Verb::Stall.lasting(1)).is_some() && self.rng.chance(1, 2);
+        let may_stall = self.repertoire.fitted(Verb::Stall.lasting(1)).is_some();
+        let mut rounds = match self.drawn % 3 {
+            0 if may_stall && self.repertoire.kill_at_risk().is_some() => self.cheap_races(),
+            1 if may_stall => self.costly_races(),
+            _ => self.faults(),
+        };
+        self.drawn += 1;
+
+        let kind = |step: &Step| (step.verb, step.api, step.error);
+        rounds
+            .iter_mut()
+            .for_each(|round| round.retain(|step| self.avoided.iter().all(|it| kind(it) != kind(step))));
+        let fitted =
+            |round: Vec<Step>| round.into_iter().filter_map(|step| self.repertoire.fitted(step)).collect();
+        Chain::new(rounds.into_iter().map(fitted).collect())
+    }
+
+    fn faults(&mut self) -> Vec<Vec<Step>> {
         let count = self.rng.between(3, ROUNDS_MAX);
-        let mut rounds =
-            Vec::from_iter((0..count).map(|_| if seeks_races { self.race() } else { self.round() }));
+        let mut rounds = Vec::from_iter((0..count).map(|_| self.round()));
 
         let is_alone = self.repertoire.plan.drive() == Drive::Itself;
         if self.repertoire.suits(&Verb::Cold.step()) && (is_alone || self.rng.chance(1, 3)) {
@@ -81,14 +105,7 @@ impl<'a> Search<'a> {
             let gone = Verb::BrokerGone.step().on(self.rng.pick(&ROLES[..Role::All as usize]).0);
             rounds.push(self.any_request_fault().into_iter().chain([gone]).collect());
         }
-
-        let kind = |step: &Step| (step.verb, step.api, step.error);
         rounds
-            .iter_mut()
-            .for_each(|round| round.retain(|step| self.avoided.iter().all(|it| kind(it) != kind(step))));
-        let fitted =
-            |round: Vec<Step>| round.into_iter().filter_map(|step| self.repertoire.fitted(step)).collect();
-        Chain::new(rounds.into_iter().map(fitted).collect())
     }
 
     /// Keeps later chains from failing as this shrunk one did. It gives up the rarest kind of step in it.
@@ -142,22 +159,50 @@ impl<'a> Search<'a> {
         round
     }
 
-    /// The stalls lie on both sides of the usual times between two polls or two commits. A slow link keeps a write under
-    /// way, also in an application whose tasks share one thread.
-    fn race(&mut self) -> Vec<Step> {
-        let mut round =
-            vec![Verb::Stall.step().during(Span::from_millis(*self.rng.pick(&[50, 400, 1_000, 2_000])))];
-        if self.rng.chance(1, 2) {
-            round.push(Verb::Steady.lasting(*self.rng.pick(&[2, 6])));
-        }
-        if self.rng.chance(1, 3) {
-            round.push(Verb::SlowLink.step().during(Span::from_millis(*self.rng.pick(&[10, 50, 300]))));
+    fn cheap_races(&mut self) -> Vec<Vec<Step>> {
+        // This answer makes most members give up their partitions, as a second member would.
+        let rebalance = Step::refusal(ApiKey::Heartbeat, ErrorCode::RebalanceInProgress);
+        let may_rebalance = self.repertoire.errors(Point::Before, ApiKey::Heartbeat).contains(&rebalance);
+        (0..CHEAP_RACES)
+            .map(|index| self.race((may_rebalance && index % 2 == 1).then_some(rebalance)))
+            .collect()
+    }
+
+    fn costly_races(&mut self) -> Vec<Vec<Step>> {
+        let mut rounds = Vec::new();
+        for _ in 0..COSTLY_RACES {
+            let mut fault = take_any(&mut self.repertoire.races(), &mut self.rng);
+            // The first request of its kind may come before any work is under way.
+            if let Some(Step { api: Some(_), nth, .. }) = &mut fault {
+                *nth = self.rng.between(1, 3) as u32;
+            }
+            rounds.push(self.race(fault));
         }
 
-        // The first request of its kind may come before any work is under way.
-        if let Some(fault) = take_any(&mut self.repertoire.races(), &mut self.rng) {
-            let nth = if fault.api.is_some() { self.rng.between(1, 3) as u32 } else { 1 };
-            round.push(Step { nth, ..fault });
+        if self.repertoire.plan.drive() == Drive::Itself {
+            rounds[0].insert(0, Verb::Cold.step());
+        }
+        rounds
+    }
+
+    /// The stalls lie on both sides of the usual times between two polls or two commits. A slow link or a late answer keeps a
+    /// write under way, also in an application whose tasks share one thread.
+    fn race(&mut self, fault: Option<Step>) -> Vec<Step> {
+        let mut any_time = |millis: &[u64]| Span::from_millis(*self.rng.pick(millis));
+        let stall = Verb::Stall.step().during(any_time(&[50, 400, 1_000, 1_000, 2_000, 6_000]));
+        let conditions = [
+            (3, Verb::Steady.step().during(any_time(&[2_000, 6_000]))),
+            (1, Verb::SlowLink.step().during(any_time(&[10, 50, 300]))),
+            (1, Verb::Late.step().after(ApiKey::Produce).during(any_time(&[500, 2_000]))),
+        ];
+
+        let mut round =
+            Vec::from_iter([Some(stall), self.repertoire.kill_at_risk(), fault].into_iter().flatten());
+        for (in_four, step) in conditions {
+            let is_sent = step.api.is_none_or(|api| self.repertoire.conduct().sends(api));
+            if self.rng.chance(in_four, 4) && is_sent {
+                round.push(step);
+            }
         }
         round.stable_sort_by_key(order);
         round
@@ -274,7 +319,7 @@ fn is_routine(repertoire: &Repertoire<'_>, api: ApiKey) -> bool {
 fn order(step: &Step) -> u8 {
     match step.verb {
         Verb::Cold | Verb::Wait => 0,
-        Verb::SlowLink | Verb::Throttle | Verb::Stall => 1,
+        Verb::SlowLink | Verb::Throttle | Verb::Stall | Verb::KillAtRisk => 1,
         Verb::Steady => 2,
         _ if step.api.is_some() => 4,
         Verb::Kill | Verb::Restart => 3,

@@ -58,6 +58,7 @@ verbs! {
     EmptyTransaction "empty-transaction" [] "a transaction in the input was aborted before it had a record",
     Gaps "gaps" [] "compaction left gaps in the input",
     Kill "kill" [Time] "{who} was killed{at}",
+    KillAtRisk "kill-at-risk" [Time] "{who} was killed as soon as its commits and its outputs disagreed",
     Restart "restart" [Time] "{who} was restarted{at}",
     Pause "pause" [Time] "{who} was frozen{at}{for}",
     Join "join" [] "a second member joined the group",
@@ -118,7 +119,7 @@ impl Verb {
     }
 
     pub fn hits_process(self) -> bool {
-        matches!(self, Verb::Kill | Verb::Restart | Verb::Pause)
+        matches!(self, Verb::Kill | Verb::KillAtRisk | Verb::Restart | Verb::Pause)
     }
 
     fn needs(self, part: Part) -> bool {
@@ -127,7 +128,9 @@ impl Verb {
 
     /// Returns true if it can wait for a request.
     pub fn can_aim(self) -> bool {
-        self.needs(Part::Request) || self.needs(Part::Role) || self.hits_process()
+        self.needs(Part::Request)
+            || self.needs(Part::Role)
+            || (self.hits_process() && self != Verb::KillAtRisk)
     }
 }
 

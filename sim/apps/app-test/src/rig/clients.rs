@@ -67,6 +67,8 @@ pub(crate) struct OwnClients {
     /// A second feeder, which uses transactions.
     pub transactor: Feeder,
     pub reader: Reader,
+    /// Reads the streams beside the outputs, for a chain that compares them as they come.
+    pub watcher: Option<Reader>,
     /// Made for the first call, which most tries never make.
     pub admin: Option<Admin>,
     /// See [`RegistryConfig::any_then_each`]. Empty if the cluster has no registry.
@@ -258,6 +260,7 @@ impl OwnClients {
                 &[("transactional.id", FEEDER_ID), ("compression.type", compression)],
             ),
             reader: Reader::new(run, plan, plan.sink.topics.iter()),
+            watcher: None,
             admin: None,
             registries: configs.map(RegistryClient::new).collect(),
             host: HostCore::new(0, "trial".to_owned(), Vec::new(), wall_start_ms),
@@ -287,10 +290,11 @@ impl OwnClients {
         let io = &mut Io { disk, rng: node_rng, effects: &mut effects, last_conn };
         for (conn, input) in inputs {
             let mut producers = [&mut self.feeder.producer, &mut self.transactor.producer].into_iter();
+            let mut readers = [&mut self.reader].into_iter().chain(&mut self.watcher);
             if let Some(producer) = producers.find(|producer| producer.owns(conn)) {
                 producer.handle(now, input, io);
-            } else if self.reader.consumer.owns(conn) {
-                self.reader.consumer.handle(now, input, io);
+            } else if let Some(reader) = readers.find(|reader| reader.consumer.owns(conn)) {
+                reader.consumer.handle(now, input, io);
             } else if let Some(admin) = self.admin.as_mut().filter(|admin| admin.owns(conn)) {
                 admin.handle(now, input, io);
             } else if let Some(registry) = self.registries.iter_mut().find(|registry| registry.owns(conn)) {
@@ -300,7 +304,9 @@ impl OwnClients {
         self.admin.iter_mut().for_each(|admin| admin.poll(now, io));
         self.feeder.step(now, io);
         self.transactor.step(now, io);
-        self.reader.step(now, &mut self.registries, io);
+        for reader in [&mut self.reader].into_iter().chain(&mut self.watcher) {
+            reader.step(now, &mut self.registries, io);
+        }
         for registry in &mut self.registries {
             registry.offer(now, Input::Timeout, io);
             registry.poll(now, io);

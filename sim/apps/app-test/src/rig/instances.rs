@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use trial_node::{Span, Time};
-use trial_process::{Exit, Line, Process, WriteWatch};
+use trial_process::{Exit, Line, Process, Scheduler, WriteWatch};
 use trial_real_brokers::Guest;
 use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{AppOrder, ProcessAction};
@@ -276,6 +276,9 @@ impl Rig<'_> {
             }
             false => None,
         };
+        if self.stalls_in_own_code {
+            Scheduler::reach_own_code(&mut launch);
+        }
         if self.is_repetition {
             launch
                 .env

@@ -235,6 +235,8 @@ pub(crate) struct Rig<'a> {
     pub is_watching_closely: bool,
     /// Watches the writes of new processes, which costs a system call for each.
     pub watches_writes: bool,
+    /// Lets the threads of new processes stall in their own code, which makes that slower.
+    pub stalls_in_own_code: bool,
     oversight: Oversight<'a>,
     stalls: Stalls,
     stall_limit: Option<Span>,
@@ -347,6 +349,7 @@ impl<'a> Rig<'a> {
             app_ports: instances.iter().map(|instance| instance.port).collect(),
             is_watching_closely: false,
             watches_writes: setup.baseline.is_none(),
+            stalls_in_own_code: false,
             oversight,
             ports,
             stalls: Stalls::new(setup.baseline.map(|it| it.filtered(plan, setup.input)).unwrap_or_default()),
@@ -489,6 +492,16 @@ impl<'a> Rig<'a> {
             self.conducts().iter().flat_map(|conduct| reading::inner_sources(self.plan, conduct, &given_up));
         self.clients.reader.followed = inner.cloned().collect();
         self.clients.reader.is_at_end(self.cluster.run())
+    }
+
+    /// Starts [`OwnClients::watcher`], and waits until it has caught up.
+    pub fn start_watcher(&mut self) -> Result<(), Halt> {
+        let topics = self.plan.sink.topics.iter().chain(self.plan.streams());
+        self.clients.watcher = Some(Reader::new(self.run(), self.plan, topics));
+
+        let has_caught_up =
+            |rig: &mut Self| rig.clients.watcher.as_mut().is_some_and(|it| it.is_at_end(rig.cluster.run()));
+        self.wait(Patience::of(5, 5, 0), has_caught_up).map(drop)
     }
 
     /// Runs `--result`.

@@ -33,6 +33,8 @@ pub(super) const NO_LIMIT: Duration = Duration::from_secs(600);
 
 /// The number of orders under which a shorter chain is tried if its threads stall, since a race needs luck.
 const RACE_ORDERS: u64 = 4;
+/// The same for the round that is known to have done the harm.
+const GUILTY_ORDERS: u64 = 40;
 
 /// While shrinking, a stall of this length is taken to last. It is past the usual timeouts of requests and sessions.
 const STALL_ENOUGH: Span = Span::from_secs(100);
@@ -66,7 +68,9 @@ impl Sweep<'_> {
             shrunk = Some(chain);
         }
 
-        let deadline = self.began + Duration::from_nanos(self.plan.selection.search_for?.0);
+        // On the JVM, the default tries alone may take all the time.
+        let time = Duration::from_nanos(self.plan.selection.search_for?.0);
+        let deadline = (self.began + time).max(Instant::now() + time / 2);
         let has_mistake =
             self.records.iter().flat_map(|it| &it.mistake).any(|name| *name != Mistake::ClientBug.name());
         if has_mistake {
@@ -205,10 +209,14 @@ impl Sweep<'_> {
         self.stall_limit = (failed.outcome == TryOutcome::Stuck)
             .then(|| plan.timing.max_stall.unwrap_or(STALL_ENOUGH + baseline.lull));
         loop {
-            let chain = path.last().map_or(&whole, |((chain, _), _)| chain);
+            let (chain, first) =
+                path.last().map_or((&whole, it.order), |((chain, order), _)| (chain, *order));
             (self.progress)(Progress::Shrinking { steps: chain.steps().count() });
             let mut smaller = Vec::new();
-            for order in it.order..it.order + orders {
+            if let Some(guilty) = chain.round_at_risk() {
+                smaller.extend((first..first + GUILTY_ORDERS).map(|order| (guilty.clone(), order)));
+            }
+            for order in first..first + orders {
                 smaller.extend(chain.smaller().into_iter().map(|chain| (chain, order)));
             }
             smaller.retain(|chain| !held.contains(chain));

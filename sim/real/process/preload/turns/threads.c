@@ -42,6 +42,7 @@ EXPORT int pthread_create(Handle *handle, const void *attributes, void *(*run)(v
   if (!me) return REAL(pthread_create)(handle, attributes, run, argument);
   Thread *thread = add_thread();
   if (!thread) give_up("the process has too many threads for Trial's scheduler\n");
+  watch_python();
 
   int error = REAL(pthread_create)(handle, attributes, run_thread, thread);
   if (error) thread->is_used = thread->is_ready = false;

@@ -127,6 +127,13 @@ int64_t delay_of(Thread *thread);
 /* Marks a place at which the system might take the CPU from the caller. A JVM passes most of these for its own work too, whose
  * amount differs between runs. */
 void may_stall(bool is_programs_own);
+/* The same for a place in the application's own code. Returns false if the caller should stop reporting it. */
+bool pass_own_code(uint64_t place);
+
+/* python.c */
+
+/* Has CPython report such places from now on, if Trial asks for that. */
+void watch_python(void);
 
 /* signals.c */
 

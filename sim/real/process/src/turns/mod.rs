@@ -14,8 +14,8 @@
 //!
 //! - It needs Linux and glibc, and covers what HotSpot, CPython, Node.js and librdkafka call. Any other wait, such as for a
 //!   file lock, stops the whole process. The watchdog then names the thread.
-//! - A thread loses the CPU only where it waits, reads the clock or unlocks a mutex of libc. So a race between two plain
-//!   accesses to memory never happens.
+//! - A thread loses the CPU only where it waits, reads the clock or unlocks a mutex of libc, and at the places of
+//!   [`Scheduler::reach_own_code`]. So a race within one line of Java never happens.
 //! - A program may see its real process id, real file times and the addresses of its stack.
 
 mod cores;
@@ -24,6 +24,7 @@ mod service;
 mod template;
 mod watchdog;
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, ErrorKind, Read, Seek, Write};
@@ -136,6 +137,14 @@ impl Scheduler {
         let mut hasher = DefaultHasher::new();
         hasher.write(LIBRARY);
         hasher.finish()
+    }
+
+    /// Lets the threads of a service on the JVM or CPython stall in its own code too. That code then runs more slowly.
+    pub fn reach_own_code(launch: &mut Launch) {
+        const OPTIONS: &str = "JAVA_TOOL_OPTIONS";
+        let mut options = OsString::from("-agentlib:trial ");
+        options.extend(launch.variable(OPTIONS));
+        launch.env.extend([(OPTIONS.into(), options), ("TRIAL_TURNS_OWN_CODE".into(), "1".into())]);
     }
 
     /// Starts a command in the parent of `folder`, and returns when it waits for its first turn. It may be a script

@@ -34,10 +34,15 @@ const OWNER: NodeId = NodeId(0);
 /// The library takes only 127.0.0.0/16 for the guest's own host.
 const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
 
-/// The flags of a user's JVM, before its own. A compiler in the background would get no turn while a hot loop runs. The others
-/// keep the machine out of the run, and choose the collector that has no threads to race with.
-const SERVICE_FLAGS: &str =
-    "-XX:+IgnoreUnrecognizedVMOptions -Xbatch -XX:-UseContainerSupport -XX:+NeverActAsServerClassMachine ";
+/// The flags of a user's JVM, before its own.
+const SERVICE_FLAGS: &str = concat!(
+    // A compiler in the background would get no turn while a hot loop runs.
+    "-XX:+IgnoreUnrecognizedVMOptions -Xbatch ",
+    // These keep the machine out of the run, and choose the collector that has no threads to race with.
+    "-XX:-UseContainerSupport -XX:+NeverActAsServerClassMachine ",
+    // These make a start cheaper. The run without the scheduler has verified the classes.
+    "-XX:CompileThresholdScaling=10 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:ArchiveRelocationMode=0 ",
+);
 
 /// A host whose program takes turns. It outlasts its processes, which belong to the caller.
 pub struct Guest {

@@ -1,0 +1,124 @@
+//! Finds the moments at which a crash would lose a record or write it twice.
+//!
+//! A kill at a random moment rarely meets a race, and each costs a start. But Trial sees both the commits and the outputs. So it
+//! can check every commit for free, and kill only when the two disagree. The verdict still comes from the records.
+
+use trial_promises::{Comparison, Entry, Promise};
+use trial_sorted::SortedSet;
+
+use super::Repertoire;
+use crate::conduct::Offsets;
+use crate::plan::Drive;
+use crate::reading::is_committed;
+
+/// Compares the commits of one application with its outputs.
+pub(super) struct Risk<'a> {
+    promise: Promise,
+    /// The ids that lead to an output.
+    answered: SortedSet<&'a str>,
+    /// The ids of the outputs so far.
+    written: SortedSet<String>,
+    /// The inputs that lack their commit or their output.
+    open: Vec<Entry>,
+    /// The ids that were at risk at the last look.
+    suspects: Vec<String>,
+}
+
+impl<'a> Risk<'a> {
+    /// Returns true if each output names an input whose offset the application commits.
+    pub fn is_visible(Repertoire { plan, baseline, .. }: Repertoire<'_>) -> bool {
+        plan.drive() == Drive::Streams
+            && plan.apps.len() == 1
+            && !plan.sink.topics.is_empty()
+            && matches!(plan.comparison, Comparison::Values | Comparison::Ids)
+            && baseline.commits(plan)
+            && !baseline.commits_one_short
+    }
+
+    /// `outputs` are those of a run without faults.
+    pub fn new(promise: Promise, outputs: &'a [Entry]) -> Risk<'a> {
+        let in_topics = outputs.iter().filter(|output| output.place.is_some());
+        Risk {
+            promise,
+            answered: in_topics.filter_map(|output| output.id.as_deref()).collect(),
+            written: SortedSet::new(),
+            open: Vec::new(),
+            suspects: Vec::new(),
+        }
+    }
+
+    pub fn add_input(&mut self, input: Entry) {
+        if input.id.as_deref().is_some_and(|id| self.answered.contains(&id)) {
+            self.open.push(input);
+        }
+    }
+
+    pub fn add_output(&mut self, output: Entry) {
+        self.written.extend(output.id);
+    }
+
+    pub fn has_open_inputs(&self) -> bool {
+        !self.open.is_empty()
+    }
+
+    /// Returns true if the next look may find a record at risk.
+    pub fn has_suspects(&self) -> bool {
+        !self.suspects.is_empty()
+    }
+
+    /// Returns true if a record is at risk for the second look in a row. One look proves nothing, since Trial reads an output a
+    /// moment after it is written.
+    pub fn look(&mut self, committed: &Offsets) -> bool {
+        let before = std::mem::take(&mut self.suspects);
+        self.open.retain(|input| {
+            let (Some(id), Some(place)) = (&input.id, &input.place) else { return false };
+            let (has_commit, has_output) = (is_committed(committed, place), self.written.contains(id));
+            if has_commit != has_output && (has_commit || self.promise == Promise::ExactlyOnce) {
+                self.suspects.push(id.clone());
+            }
+            !(has_commit && has_output)
+        });
+        self.suspects.iter().any(|id| before.contains(id))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_promises::Place;
+
+    use super::*;
+
+    fn entry(id: &str, topic: &str, offset: i64) -> Entry {
+        let place = Place { topic: topic.to_owned(), partition: 0, offset };
+        Entry { id: Some(id.to_owned()), place: Some(place), ..Entry::default() }
+    }
+
+    /// The inputs are `a`, `filtered` and `b`. Returns the answers of two looks.
+    fn looks(promise: Promise, committed: i64, written: &[&str]) -> [bool; 2] {
+        let usual = [entry("a", "out", 0), entry("b", "out", 1)];
+        let mut risk = Risk::new(promise, &usual);
+        (0..).zip(["a", "filtered", "b"]).for_each(|(offset, id)| risk.add_input(entry(id, "in", offset)));
+        written.iter().for_each(|id| risk.add_output(entry(id, "out", 0)));
+
+        let committed = Offsets::from_iter([(("in".to_owned(), 0), committed)]);
+        [risk.look(&committed), risk.look(&committed)]
+    }
+
+    #[test]
+    fn a_commit_without_its_output_is_a_risk_at_the_second_look() {
+        assert_eq!(looks(Promise::AtLeastOnce, 3, &["b"]), [false, true]);
+        assert_eq!(looks(Promise::AtLeastOnce, 3, &["a", "b"]), [false, false]);
+        assert_eq!(
+            looks(Promise::AtLeastOnce, 2, &["a"]),
+            [false, false],
+            "a filtered input needs no output"
+        );
+    }
+
+    #[test]
+    fn an_output_without_its_commit_is_a_risk_only_for_exactly_once() {
+        assert_eq!(looks(Promise::ExactlyOnce, 0, &["a"]), [false, true]);
+        assert_eq!(looks(Promise::AtLeastOnce, 0, &["a"]), [false, false]);
+        assert_eq!(looks(Promise::ExactlyOnce, 1, &["a"]), [false, false]);
+    }
+}
