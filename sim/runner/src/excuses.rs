@@ -56,7 +56,7 @@ fn without_causes(scenario: &Scenario, record: &RunRecord) -> Scenario {
         pinned.faults.iter().all(|it| it.get_ref().lasts.is_some() || it.get_ref().fault.is_instant());
 
     // A partition may need an unclean election to get over a broker that never returns.
-    let mut fixed = clean.ok().filter(|_| has_healed).unwrap_or(pinned);
+    let mut fixed = if has_healed { clean.unwrap_or(pinned) } else { pinned };
     fixed
         .cluster
         .fix_bugs

@@ -71,6 +71,22 @@ def test_a_race_is_found_under_some_order_and_its_command_tells_the_fix_from_the
     assert fixed["verdict"] == "pass" and len({case["order"] for case in fixed["tries"] if case["name"] == RACE}) == 20
 
 
+def test_a_kill_waits_until_a_record_is_at_risk_and_so_spares_a_sound_application():
+    flags = f"{COPY} --promise at-least-once --only chain:stall:1s+kill-at-risk:75s+steady:2s --orders 8"
+    racy, sound = (judge(flags, [*THREADED, way]) for way in ("hopes", "waits"))
+
+    assert racy["verdict"] == "fail" and "its commits and its outputs disagreed" in racy["why"]
+    assert sound["verdict"] == "pass" and not sound["reservations"]
+    assert max(case["simulated_ns"] for case in sound["tries"]) < 75e9, "nothing was killed"
+
+
+def test_the_search_finds_a_race_and_shrinks_it_to_one_round():
+    result = judge(f"{COPY} --promise at-least-once --records 240 --only close-after:Produce --for 5m --fail-fast", [*THREADED, "hopes"])
+
+    assert result["verdict"] == "fail" and result["repetition"]["is_exact"]
+    assert "stall:" in leading(result)["name"] and "+then+" not in leading(result)["name"]
+
+
 def test_the_first_failure_is_shrunk_and_its_page_has_the_lines_between_the_requests(tmp_path):
     result = judge(f"{COPY} --fail-fast --report {tmp_path}", [*THREADED, "waits"])
     assert [case["outcome"] for case in result["tries"]] == ["held"] * (len(result["tries"]) - 1) + ["harmed"]

@@ -75,11 +75,9 @@ impl Chain {
             && self.steps().next().is_some_and(|step| step.verb == Verb::Cold || step.verb.hits_process())
     }
 
-    /// Returns the round alone in which a record was at risk, if this chain was played and has others too.
-    pub fn round_at_risk(&self) -> Option<Chain> {
-        let round =
-            self.rounds.iter().find(|round| round.iter().any(|step| step.verb == Verb::KillAtRisk))?;
-        (self.rounds.len() > 1).then(|| Chain::new(vec![round.clone()]))
+    /// Lists the chains of its first rounds, the shortest first. If threads stall, each begins exactly as this one does.
+    pub fn beginnings(&self) -> impl Iterator<Item = Chain> {
+        (1..self.rounds.len()).map(|count| Chain::new(self.rounds[..count].to_vec()))
     }
 
     /// Lists the chains that may fail for the same reason with fewer steps, the boldest first.

@@ -31,6 +31,9 @@ const PROBES: [Patience; 2] = [Patience::of(40, 15, 300), Patience::of(300, 50, 
 /// The shortest time between two records of steady input.
 const STEADY_GAP_MIN: Span = Span::from_millis(15);
 
+/// The most records of a round in a chain whose threads stall.
+const RACE_SHARE_MAX: usize = 100;
+
 /// A chain under way.
 struct Performance<'p, 'r, 'a> {
     player: &'p mut Player<'r, 'a>,
@@ -97,7 +100,13 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
     };
     for (index, round) in chain.rounds.iter().enumerate() {
         let left = chain.rounds.len() - index;
-        it.share = it.player.feed.records_left() * 4 / (4 * left + 1);
+        let records = it.player.feed.records_left();
+        // A race needs its exact past, so a round must not depend on the later ones, which shrinking takes away.
+        it.share = if chain.has(Verb::Stall) {
+            RACE_SHARE_MAX.min(records / 4)
+        } else {
+            records * 4 / (4 * left + 1)
+        };
         it.round(round)?;
         if left > 1 && !it.works_again()? {
             break;

@@ -108,9 +108,13 @@ impl<'a> Search<'a> {
         rounds
     }
 
-    /// Keeps later chains from failing as this shrunk one did. It gives up the rarest kind of step in it.
+    /// Keeps later chains from failing as this shrunk one did. It gives up the step that has shown a race, or else the rarest
+    /// kind of step in it.
     pub fn avoid(&mut self, failed: &Chain) {
-        self.avoided.extend(failed.steps().max_by_key(|step| (step.api.is_some(), order(step))));
+        let rank = |step: &&Step| {
+            (step.verb == Verb::KillAtRisk, step.verb == Verb::Stall, step.api.is_some(), order(step))
+        };
+        self.avoided.extend(failed.steps().max_by_key(rank));
     }
 
     /// Takes the reaction to each round that was played.

@@ -49,6 +49,23 @@ pub(super) fn symptom(record: &TryRecord) -> (TryOutcome, Option<&'static str>) 
     (record.outcome, record.harms.first().map(|harm| harm.kind))
 }
 
+/// Lists the chains that may fail as this one has under `order`, each with an order, the most promising first.
+fn candidates(chain: &Chain, order: u64) -> Vec<(Chain, u64)> {
+    if !chain.has(Verb::Stall) {
+        return chain.smaller().into_iter().map(|it| (it, order)).collect();
+    }
+
+    // Once no beginning fails, the last round is the one that does the harm.
+    let mut all = Vec::from_iter(chain.beginnings().map(|it| (it, order)));
+    if let [_, .., last] = &chain.rounds[..] {
+        all.extend((order..order + GUILTY_ORDERS).map(|order| (Chain::new(vec![last.clone()]), order)));
+    }
+    for order in order..order + RACE_ORDERS {
+        all.extend(chain.smaller().into_iter().map(|it| (it, order)));
+    }
+    all
+}
+
 impl Sweep<'_> {
     /// Finds out which steps of a failed default chain matter. Then it searches, unless a mistake would fail every chain.
     pub(super) fn go_deeper(
@@ -166,7 +183,11 @@ impl Sweep<'_> {
         jobs: usize,
     ) -> Option<(Chain, TryRecord)> {
         if let Ok(Attempt { record, seen, .. }) = result {
-            let played = Chain::new(seen.played);
+            // A step that never fired has still moved the threads.
+            let played = match &it.script {
+                Script::Chain(chain) if chain.has(Verb::Stall) => chain.clone(),
+                _ => Chain::new(seen.played),
+            };
             let shrunk = self.shrink(it, played.clone(), &record, baseline, jobs);
             if shrunk.is_some() || record.outcome == TryOutcome::Harmed {
                 return shrunk.or(Some((played, record)));
@@ -197,7 +218,6 @@ impl Sweep<'_> {
             order: *order,
             ..Script::Chain(chain.clone()).aimed_at(plan, it.target)
         };
-        let orders = if whole.has(Verb::Stall) { RACE_ORDERS } else { 1 };
         let fails = |result: &Tried| match result {
             Ok(attempt) => symptom(&attempt.record) == symptom(failed),
             Err(halt) => matches!(halt, Halt::Stalled),
@@ -209,16 +229,10 @@ impl Sweep<'_> {
         self.stall_limit = (failed.outcome == TryOutcome::Stuck)
             .then(|| plan.timing.max_stall.unwrap_or(STALL_ENOUGH + baseline.lull));
         loop {
-            let (chain, first) =
+            let (chain, order) =
                 path.last().map_or((&whole, it.order), |((chain, order), _)| (chain, *order));
             (self.progress)(Progress::Shrinking { steps: chain.steps().count() });
-            let mut smaller = Vec::new();
-            if let Some(guilty) = chain.round_at_risk() {
-                smaller.extend((first..first + GUILTY_ORDERS).map(|order| (guilty.clone(), order)));
-            }
-            for order in first..first + orders {
-                smaller.extend(chain.smaller().into_iter().map(|chain| (chain, order)));
-            }
+            let mut smaller = candidates(chain, order);
             smaller.retain(|chain| !held.contains(chain));
 
             let tries = Vec::from_iter(smaller.iter().map(like));

@@ -157,6 +157,7 @@ impl Script {
                 format!("{verb}-{}:{kind}", side(aim.is_after))
             }
         };
+
         match self {
             Script::Calm { .. } => "no-faults".to_owned(),
             Script::Kill(moment, _) => at("kill", moment),

@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
+use std::process::Command;
 use std::time::Duration;
 
 use tempfile::TempDir;
@@ -55,6 +56,28 @@ impl Program {
             scheduler.start(&keeper(), &launch, &folder, seed)?
         };
         Ok(Program { process, turns, now: Duration::from_secs(1), folder, _home: home })
+    }
+
+    /// Starts an interpreter of this machine on one of the test's programs.
+    fn interpreted(command: &[&str], reaches_own_code: bool) -> Program {
+        let home = tempfile::tempdir().unwrap();
+        let mut launch = Launch {
+            program: command[0].into(),
+            args: command[1..].iter().map(Into::into).collect(),
+            env: vec![("JAVA_TOOL_OPTIONS".into(), "-Xbatch -XX:+UseSerialGC".into())],
+            folder: None,
+        };
+        if reaches_own_code {
+            Scheduler::reach_own_code(&mut launch);
+        }
+
+        let arguments = command[1..].iter().map(|word| word.as_bytes());
+        let service = Service::new(command[0].as_ref(), arguments, home.path());
+        let folder = TurnFolder::open(home.path()).unwrap();
+        let scheduler = Scheduler::create(home.path(), Patience::default()).unwrap();
+        let (process, turns) =
+            scheduler.start_service(&keeper(), (launch, &service), &folder, 1, &|| false).unwrap();
+        Program { process, turns, now: Duration::from_secs(1), folder, _home: home }
     }
 
     fn into_template(mut self) -> (Template, TempDir) {
@@ -337,4 +360,39 @@ fn a_turn_that_never_ends_can_be_abandoned() {
     let mut program = Program::service("spinner", 1);
     program.turns.begin(program.now, WALL_OFFSET_NS);
     assert!(matches!(program.turns.finish_unless(&mut program.process, &|| true), Err(TurnError::Abandoned)));
+}
+
+/// The program prints how many updates a race has lost, and then the same for a step that nothing may split.
+#[track_caller]
+fn assert_stalls_only_in_real_gaps(command: &[&str]) {
+    let losses = |reaches_own_code| {
+        Vec::from_iter((0..4).map(|choice| {
+            let mut program = Program::interpreted(command, reaches_own_code);
+            (program.turns.stall_max, program.turns.starvation) = (Duration::from_millis(5), choice);
+            program.run_out().pop().unwrap()
+        }))
+    };
+
+    let reached = losses(true);
+    assert!(reached.iter().any(|line| line != "0 0"), "{reached:?}");
+    assert!(reached.iter().all(|line| line.ends_with(" 0")), "{reached:?}");
+    assert_eq!(reached, losses(true));
+    assert_eq!(losses(false), ["0 0"; 4]);
+}
+
+#[test]
+fn a_thread_of_python_stalls_at_a_call_but_never_between_two_plain_statements() {
+    let real_path = "import os, sys; print(os.path.realpath(sys.executable), end='')";
+    let python = Command::new("python3").args(["-c", real_path]).output().unwrap().stdout;
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/counters.py");
+    assert_stalls_only_in_real_gaps(&[str::from_utf8(&python).unwrap(), script]);
+}
+
+#[test]
+fn a_thread_of_java_stalls_between_two_locked_parts() {
+    let classes = tempfile::tempdir().unwrap();
+    let classes = classes.path().to_str().unwrap();
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/Counters.java");
+    assert!(Command::new("javac").args(["-d", classes, source]).status().unwrap().success());
+    assert_stalls_only_in_real_gaps(&["java", "-cp", classes, "Counters"]);
 }
