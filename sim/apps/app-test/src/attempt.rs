@@ -16,6 +16,7 @@ use trial_text::format::{listed, moment};
 
 use crate::baseline::Baseline;
 use crate::catch_up::{Caught, Goal, catch_up};
+use crate::chain::Verb;
 use crate::conduct::Conduct;
 use crate::diagnosis::{Evidence, excuse_for_stall, mistake};
 use crate::feed::{Feed, WAVES};
@@ -210,7 +211,7 @@ fn attempt_once(
         exhausted,
     };
     let broken = cluster.violations.first().map(|violation| violation.property.to_string());
-    conclude(&mut record, it, &evidence, broken);
+    conclude(&mut record, &as_told(it, &seen), &evidence, broken);
     record.reservations = warnings::of_try(&cluster.reservations, &evidence);
     if it.script == Script::AsWritten && !schedule.is_empty() {
         record.account.fault = Some(format!("the scenario's fault schedule ran ({})", listed(&schedule, 3)));
@@ -224,6 +225,23 @@ fn attempt_once(
     }
     tracing::debug!("try {} ended: {:?}", it.name, record.outcome);
     Ok(Attempt { record, findings, seen })
+}
+
+/// Leaves a `kill-at-risk` that never fired out of the words for a try. No reservation tells of that, as it does for other steps.
+fn as_told(it: &Try, seen: &Seen) -> Try {
+    let mut told = it.clone();
+    let has_fired = seen.played.iter().flatten().any(|step| step.verb == Verb::KillAtRisk);
+    if let Script::Chain(chain) = &mut told.script
+        && !has_fired
+    {
+        for round in &mut chain.rounds {
+            round.retain(|step| step.verb != Verb::KillAtRisk);
+            if round.is_empty() {
+                round.push(Verb::Input.step());
+            }
+        }
+    }
+    told
 }
 
 /// Describes a try that has shown nothing yet.

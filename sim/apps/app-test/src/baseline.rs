@@ -184,14 +184,6 @@ impl Baseline {
             .any(|it| it.commit().is_some() && plan.streams().any(|stream| it.fetches(stream)))
     }
 
-    /// Returns true if the process that reads the streams is not the command or one of its children.
-    pub fn works_outside(&self, plan: &TestPlan) -> bool {
-        // A reader keeps its connections, so Trial sees them wherever it can look.
-        let sees_connections =
-            cfg!(target_os = "linux") && plan.drive() == Drive::Streams && !plan.takes_turns();
-        sees_connections && !self.has_own_connection
-    }
-
     /// Lists the records that lead to no output, by their input and timestamp. Without ids, any of them may be one.
     pub fn filtered(&self, plan: &TestPlan, input: &[Prepared]) -> SortedSet<(usize, i64)> {
         let has_ids = matches!(plan.comparison, Comparison::Values | Comparison::Ids);

@@ -101,6 +101,11 @@ impl TestPlan {
         matches!(self.schedule, Schedule::On(_))
     }
 
+    /// Returns true if Trial would see the application's connections to Kafka. A reader keeps them open.
+    pub(crate) fn shows_connections(&self) -> bool {
+        cfg!(target_os = "linux") && self.drive() == Drive::Streams && !self.takes_turns()
+    }
+
     pub(crate) fn drive(&self) -> Drive {
         match self.inputs.last().map(|input| &input.route) {
             Some(Route::Stream(_)) => Drive::Streams,

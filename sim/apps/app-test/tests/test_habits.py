@@ -77,10 +77,14 @@ def test_a_process_outside_the_command_is_not_hit(tmp_path):
     daemon = 'while read -r servers; do kill -9 $last; KAFKA_BOOTSTRAP_SERVERS=$servers "$@" & last=$!; done; kill -9 $last'
     os.mkfifo(tmp_path / "job")
 
-    # While this test holds the pipe open for writing, the daemon meets no end of file between two jobs.
-    with (tmp_path / "job").open("r+b", buffering=0) as held, (tmp_path / "job").open() as jobs:
-        with subprocess.Popen(["sh", "-c", daemon, "daemon", *HABITS, "none"], stdin=jobs, stderr=subprocess.DEVNULL), held:
-            ran = run(ONE_CASE, ["sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS >job; sleep 1000000"], tmp_path)
+    # The daemon meets the end of its pipe only when this test closes it, and not between two jobs.
+    held = (tmp_path / "job").open("r+b", buffering=0)
+    with (
+        (tmp_path / "job").open() as jobs,
+        subprocess.Popen(["sh", "-c", daemon, "daemon", *HABITS, "none"], stdin=jobs, stderr=subprocess.DEVNULL),
+        held,
+    ):
+        ran = run(ONE_CASE, ["sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS >job; sleep 1000000"], tmp_path)
 
     result = json.loads(ran.stdout)
     assert ran.returncode == 2 and "`docker run`" in result["why"], result["why"]

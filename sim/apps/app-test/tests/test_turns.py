@@ -77,14 +77,14 @@ def test_a_kill_waits_until_a_record_is_at_risk_and_so_spares_a_sound_applicatio
 
     assert racy["verdict"] == "fail" and "its commits and its outputs disagreed" in racy["why"]
     assert sound["verdict"] == "pass" and not sound["reservations"]
-    assert max(case["simulated_ns"] for case in sound["tries"]) < 75e9, "nothing was killed"
+    assert leading(racy)["simulated_ns"] > 75e9 > max(case["simulated_ns"] for case in sound["tries"]), "only one was killed"
 
 
 def test_the_search_finds_a_race_and_shrinks_it_to_one_round():
     result = judge(f"{COPY} --promise at-least-once --records 240 --only close-after:Produce --for 5m --fail-fast", [*THREADED, "hopes"])
 
     assert result["verdict"] == "fail" and result["repetition"]["is_exact"]
-    assert "stall:" in leading(result)["name"] and "+then+" not in leading(result)["name"]
+    assert re.match(r"chain:stall:\w+\+kill-at-risk:", leading(result)["name"]) and "+then+" not in leading(result)["name"]
 
 
 def test_the_first_failure_is_shrunk_and_its_page_has_the_lines_between_the_requests(tmp_path):

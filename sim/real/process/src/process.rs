@@ -170,6 +170,13 @@ impl Process {
             .collect()
     }
 
+    /// Returns true if one of its processes has a TCP connection to one of these ports.
+    pub fn is_connected_to(&mut self, ports: &[u16]) -> bool {
+        let sockets = tcp_sockets();
+        let mut inodes = self.tree.members().into_iter().flat_map(sockets_of);
+        inodes.any(|inode| sockets.get(&inode).is_some_and(|(_, peer)| ports.contains(peer)))
+    }
+
     /// Tells whether a thread runs, waits for a CPU or a disk, or has yet to notice that its timeout has passed.
     ///
     /// A call looks at the threads that ran lately and at 16 others in turn. So in a large process, it may take a

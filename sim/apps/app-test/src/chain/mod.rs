@@ -75,7 +75,7 @@ impl Chain {
             && self.steps().next().is_some_and(|step| step.verb == Verb::Cold || step.verb.hits_process())
     }
 
-    /// Lists the chains of its first rounds, the shortest first. If threads stall, each begins exactly as this one does.
+    /// Lists the chains of its first rounds, the shortest first. If threads stall in the first, each begins exactly as this one does.
     pub fn beginnings(&self) -> impl Iterator<Item = Chain> {
         (1..self.rounds.len()).map(|count| Chain::new(self.rounds[..count].to_vec()))
     }

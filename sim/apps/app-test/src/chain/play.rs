@@ -238,7 +238,7 @@ impl Performance<'_, '_, '_> {
         Ok(())
     }
 
-    /// The watch itself counts as a strike, since it shows that no kill could have done harm. Only one such kill fires in a chain,
+    /// The watch itself counts as a strike, since a sound application never gives it a reason to kill. Only one such kill fires in a chain,
     /// because each further one would cost a start and show the same.
     fn watch(&mut self, kill: &Step) -> Result<(), Halt> {
         if self.player.rig.clients.watcher.is_none() {

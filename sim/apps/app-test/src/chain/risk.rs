@@ -4,7 +4,7 @@
 //! can check every commit for free, and kill only when the two disagree. The verdict still comes from the records.
 
 use trial_promises::{Comparison, Entry, Promise};
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::Repertoire;
 use crate::conduct::Offsets;
@@ -14,10 +14,10 @@ use crate::reading::is_committed;
 /// Compares the commits of one application with its outputs.
 pub(super) struct Risk<'a> {
     promise: Promise,
-    /// The ids that lead to an output.
-    answered: SortedSet<&'a str>,
-    /// The ids of the outputs so far.
-    written: SortedSet<String>,
+    /// The number of outputs to which each id leads.
+    owed: SortedMap<&'a str, usize>,
+    /// The number of those so far.
+    written: SortedMap<String, usize>,
     /// The inputs that lack their commit or their output.
     open: Vec<Entry>,
     /// The ids that were at risk at the last look.
@@ -25,36 +25,37 @@ pub(super) struct Risk<'a> {
 }
 
 impl<'a> Risk<'a> {
-    /// Returns true if each output names an input whose offset the application commits.
+    /// Returns true if each output names one input, whose offset the application commits.
     pub fn is_visible(Repertoire { plan, baseline, .. }: Repertoire<'_>) -> bool {
+        let mut ids = SortedSet::new();
         plan.drive() == Drive::Streams
             && plan.apps.len() == 1
-            && !plan.sink.topics.is_empty()
+            && plan.sink.command.is_none()
             && matches!(plan.comparison, Comparison::Values | Comparison::Ids)
             && baseline.commits(plan)
             && !baseline.commits_one_short
+            && baseline.inputs.iter().flat_map(|input| &input.id).all(|id| ids.insert(id))
     }
 
     /// `outputs` are those of a run without faults.
     pub fn new(promise: Promise, outputs: &'a [Entry]) -> Risk<'a> {
-        let in_topics = outputs.iter().filter(|output| output.place.is_some());
-        Risk {
-            promise,
-            answered: in_topics.filter_map(|output| output.id.as_deref()).collect(),
-            written: SortedSet::new(),
-            open: Vec::new(),
-            suspects: Vec::new(),
+        let mut owed = SortedMap::new();
+        for id in outputs.iter().filter_map(|output| output.id.as_deref()) {
+            *owed.entry(id).or_default() += 1;
         }
+        Risk { promise, owed, written: SortedMap::new(), open: Vec::new(), suspects: Vec::new() }
     }
 
     pub fn add_input(&mut self, input: Entry) {
-        if input.id.as_deref().is_some_and(|id| self.answered.contains(&id)) {
+        if input.id.as_deref().is_some_and(|id| self.owed.contains_key(&id)) {
             self.open.push(input);
         }
     }
 
     pub fn add_output(&mut self, output: Entry) {
-        self.written.extend(output.id);
+        if let Some(id) = output.id {
+            *self.written.entry(id).or_default() += 1;
+        }
     }
 
     pub fn has_open_inputs(&self) -> bool {
@@ -72,11 +73,15 @@ impl<'a> Risk<'a> {
         let before = std::mem::take(&mut self.suspects);
         self.open.retain(|input| {
             let (Some(id), Some(place)) = (&input.id, &input.place) else { return false };
-            let (has_commit, has_output) = (is_committed(committed, place), self.written.contains(id));
-            if has_commit != has_output && (has_commit || self.promise == Promise::ExactlyOnce) {
+            let written = self.written.get(id).copied().unwrap_or_default();
+            let (has_commit, is_whole) = (is_committed(committed, place), written >= self.owed[&id.as_str()]);
+
+            let may_be_lost = has_commit && !is_whole && self.promise != Promise::AtMostOnce;
+            let may_be_repeated = !has_commit && written > 0 && self.promise != Promise::AtLeastOnce;
+            if may_be_lost || may_be_repeated {
                 self.suspects.push(id.clone());
             }
-            !(has_commit && has_output)
+            !(has_commit && is_whole)
         });
         self.suspects.iter().any(|id| before.contains(id))
     }
@@ -93,9 +98,9 @@ mod tests {
         Entry { id: Some(id.to_owned()), place: Some(place), ..Entry::default() }
     }
 
-    /// The inputs are `a`, `filtered` and `b`. Returns the answers of two looks.
+    /// The inputs are `a`, `filtered` and `b`, which has two outputs. Returns the answers of two looks.
     fn looks(promise: Promise, committed: i64, written: &[&str]) -> [bool; 2] {
-        let usual = [entry("a", "out", 0), entry("b", "out", 1)];
+        let usual = [entry("a", "out", 0), entry("b", "out", 1), entry("b", "audit", 0)];
         let mut risk = Risk::new(promise, &usual);
         (0..).zip(["a", "filtered", "b"]).for_each(|(offset, id)| risk.add_input(entry(id, "in", offset)));
         written.iter().for_each(|id| risk.add_output(entry(id, "out", 0)));
@@ -106,8 +111,10 @@ mod tests {
 
     #[test]
     fn a_commit_without_its_output_is_a_risk_at_the_second_look() {
-        assert_eq!(looks(Promise::AtLeastOnce, 3, &["b"]), [false, true]);
-        assert_eq!(looks(Promise::AtLeastOnce, 3, &["a", "b"]), [false, false]);
+        assert_eq!(looks(Promise::AtLeastOnce, 3, &["b", "b"]), [false, true]);
+        assert_eq!(looks(Promise::AtLeastOnce, 3, &["a", "b"]), [false, true], "the second output is owed");
+        assert_eq!(looks(Promise::AtLeastOnce, 3, &["a", "b", "b"]), [false, false]);
+        assert_eq!(looks(Promise::AtMostOnce, 3, &[]), [false, false]);
         assert_eq!(
             looks(Promise::AtLeastOnce, 2, &["a"]),
             [false, false],
@@ -116,7 +123,8 @@ mod tests {
     }
 
     #[test]
-    fn an_output_without_its_commit_is_a_risk_only_for_exactly_once() {
+    fn an_output_without_its_commit_is_a_risk_unless_duplicates_are_allowed() {
+        assert_eq!(looks(Promise::AtMostOnce, 0, &["a"]), [false, true]);
         assert_eq!(looks(Promise::ExactlyOnce, 0, &["a"]), [false, true]);
         assert_eq!(looks(Promise::AtLeastOnce, 0, &["a"]), [false, false]);
         assert_eq!(looks(Promise::ExactlyOnce, 1, &["a"]), [false, false]);

@@ -6,7 +6,7 @@
 //!
 //! Under the scheduler, two chains in three look for races instead. In each of their rounds some threads stall. One of the two
 //! only waits for a record to be at risk, which is cheap. The other ends or moves the application's work in each round, which
-//! costs a start. Each chain runs under an order of threads of its own.
+//! costs a start. Each chain runs under an order of threads of its own. After one race, it looks only for other failures.
 
 use trial_faults::{AIMED_APIS, Point};
 use trial_node::{Rng, Span};
@@ -64,7 +64,9 @@ impl<'a> Search<'a> {
 
     /// Returns the next chain to try. It is empty if the user has skipped all that was drawn.
     pub fn draw(&mut self) -> Chain {
-        let may_stall = self.repertoire.fitted(Verb::Stall.lasting(1)).is_some();
+        let has_found_race =
+            self.avoided.iter().any(|step| matches!(step.verb, Verb::KillAtRisk | Verb::Stall));
+        let may_stall = !has_found_race && self.repertoire.fitted(Verb::Stall.lasting(1)).is_some();
         let mut rounds = match self.drawn % 3 {
             0 if may_stall && self.repertoire.kill_at_risk().is_some() => self.cheap_races(),
             1 if may_stall => self.costly_races(),

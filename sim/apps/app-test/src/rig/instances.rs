@@ -43,7 +43,7 @@ const LOG_BYTES_MAX: usize = 32 << 20;
 /// The frames that it keeps of each stack trace, once it has more lines than that.
 const FRAMES_KEPT: usize = 20;
 /// A JVM repeats the options that Trial gave it.
-const JVM_GREETING: &str = "Picked up JAVA_TOOL_OPTIONS";
+const JVM_GREETINGS: [&str; 2] = ["Picked up JAVA_TOOL_OPTIONS", "Picked up _JAVA_OPTIONS"];
 
 /// One host of the application.
 pub(super) struct Instance {
@@ -207,20 +207,10 @@ impl Rig<'_> {
             let exit = running.process.exit();
             let lines = running.process.take_lines();
             let is_flood = running.process.output_bytes() > FLOOD;
-            if self.baseline.is_none()
-                && slot.guest.is_none()
-                && running.peers_read.elapsed() >= READ_INTERVAL
-            {
-                running.peers_read = Instant::now();
-                self.seen.cpu_time = self.seen.cpu_time.max(running.process.cpu_time());
-                let is_foreign = |port: &u16| !self.ports.contains(port) && !self.app_ports.contains(port);
-                let peers = running.process.new_peer_ports();
-                self.seen.has_foreign_peer |= peers.iter().any(is_foreign);
-                self.seen.has_other_peers |= self.seen.has_foreign_peer;
-                self.seen.has_own_connection |= peers.iter().any(|port| self.ports.contains(port));
-                self.seen.peer_ports.extend(peers);
-            }
             let terminated = running.terminated.filter(|_| !running.is_paused);
+            if running.peers_read.elapsed() >= READ_INTERVAL {
+                self.read_peers(instance);
+            }
             self.keep_lines(instance, lines);
 
             self.look_if_up(instance);
@@ -236,6 +226,26 @@ impl Rig<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Notes where an instance connects to. Only the first free run looks.
+    fn read_peers(&mut self, instance: u32) {
+        let Instance { running: Some(running), guest: None, .. } = &mut self.instances[instance as usize]
+        else {
+            return;
+        };
+        if self.baseline.is_some() {
+            return;
+        }
+
+        running.peers_read = Instant::now();
+        self.seen.cpu_time = self.seen.cpu_time.max(running.process.cpu_time());
+        let is_foreign = |port: &u16| !self.ports.contains(port) && !self.app_ports.contains(port);
+        let peers = running.process.new_peer_ports();
+        self.seen.has_foreign_peer |= peers.iter().any(is_foreign);
+        self.seen.has_other_peers |= self.seen.has_foreign_peer;
+        self.seen.has_own_connection |= peers.iter().any(|port| self.ports.contains(port));
+        self.seen.peer_ports.extend(peers);
     }
 
     /// Returns the state of all instances, and the skips that suit those that run.
@@ -385,7 +395,7 @@ impl Rig<'_> {
         let output = &mut self.seen.output;
         let known = output.len();
 
-        let kept = lines.into_iter().filter(|line| !line.text.starts_with(JVM_GREETING));
+        let kept = lines.into_iter().filter(|line| !JVM_GREETINGS.iter().any(|it| line.text.starts_with(it)));
         output.extend(kept.map(|line| OutputLine { at_ns, host: app_host(instance), text: line.text }));
         if self.plan.takes_turns() && self.seen.log_bytes < LOG_BYTES_MAX {
             self.seen.log_bytes +=

@@ -349,7 +349,8 @@ impl<'a> Rig<'a> {
             app_ports: instances.iter().map(|instance| instance.port).collect(),
             is_watching_closely: false,
             watches_writes: setup.baseline.is_none(),
-            stalls_in_own_code: false,
+            // The varied run shows that this alone changes no result.
+            stalls_in_own_code: plan.takes_turns() && setup.clock_shift > Span::ZERO,
             oversight,
             ports,
             stalls: Stalls::new(setup.baseline.map(|it| it.filtered(plan, setup.input)).unwrap_or_default()),
@@ -644,7 +645,7 @@ impl<'a> Rig<'a> {
         }
 
         for index in 0..self.cluster.senders.len() {
-            self.note_up(self.cluster.senders[index]);
+            self.note_request(self.cluster.senders[index]);
         }
         self.advance(self.lead()).map(|()| true)
     }

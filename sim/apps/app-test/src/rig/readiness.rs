@@ -73,6 +73,28 @@ impl Rig<'_> {
         }
     }
 
+    /// Notes a request of an instance, which has yet to be answered. So its connection is still open.
+    pub(super) fn note_request(&mut self, instance: u32) {
+        if self.is_up(instance) {
+            return;
+        }
+        self.note_up(instance);
+
+        let Some(running) = &mut self.instances[instance as usize].running else { return };
+        let is_outside = self.plan.shows_connections()
+            && match self.baseline {
+                Some(baseline) => !baseline.has_own_connection,
+                None => !self.seen.has_own_connection && !running.process.is_connected_to(&self.ports),
+            };
+
+        // The command would look idle while the real process works, and skipped time would then pass for a loss.
+        if is_outside {
+            running.follows_clock = Some(false);
+            self.seen.come_up.insert(instance, false);
+            self.seen.why_real_clock = Some("the process that talks to Kafka is no child of the command");
+        }
+    }
+
     pub(super) fn note_up(&mut self, instance: u32) {
         let Instance { running: Some(running), port, .. } = &mut self.instances[instance as usize] else {
             return;

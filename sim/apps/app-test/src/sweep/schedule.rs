@@ -132,7 +132,6 @@ fn hindrance(plan: &TestPlan, first: &Attempt, baseline: &Baseline) -> Option<&'
     let all = [
         (!cfg!(target_os = "linux"), "the scheduler needs Linux"),
         (baseline.has_go, "it is a Go program"),
-        (baseline.works_outside(plan), "the process that talks to Kafka is no child of the command"),
         (baseline.is_slow, baseline.why_real_clock.unwrap_or("it keeps the real clock")),
         (first.seen.has_foreign_peer, "it connects to a service that has no proxy"),
         (has_command, "the command of --send runs outside the schedule"),

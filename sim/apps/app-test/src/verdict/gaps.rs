@@ -118,7 +118,7 @@ fn kind_of_fault(name: &str) -> &str {
 /// Lists the processes and connections that were out of the faults' reach.
 fn escapes(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
     let mut all = Vec::new();
-    if baseline.works_outside(plan) {
+    if plan.shows_connections() && !baseline.has_own_connection {
         all.push(
             "the process that talks to Kafka is not the command or one of its children, so kills and pauses missed it; \
              start it directly, without `docker run`, `sudo` or a service manager"

@@ -23,12 +23,14 @@ typedef struct { long start; int number; } Line;
 static char own_prefix[256];
 static int breakpoints;
 
-static void for_each_line(Tools tools, void *method, int function) {
+/* Returns the number of lines. */
+static int for_each_line(Tools tools, void *method, int function) {
   Line *lines;
   int count;
-  if (CALL(GET_LINES, method, &count, &lines)) return;
-  for (int index = 0; index < count; index++) breakpoints += !CALL(function, method, lines[index].start);
+  if (CALL(GET_LINES, method, &count, &lines)) return 0;
+  for (int index = 0; index < count; index++) CALL(function, method, lines[index].start);
   CALL(DEALLOCATE, lines);
+  return count;
 }
 
 static uint64_t hash_of(const char *text) {
@@ -46,12 +48,17 @@ static uint64_t hash_of_name(Tools tools, void *method) {
 }
 
 static void on_line(Tools tools, [[maybe_unused]] void *jni, [[maybe_unused]] void *thread, void *method, long start) {
-  if (me && !pass_own_code(mix(hash_of_name(tools, method), start))) for_each_line(tools, method, CLEAR_BREAKPOINT);
+  if (!me) return;
+  int64_t length = pass_own_code(mix(hash_of_name(tools, method), start));
+  if (length) block((Wait){.deadline = turn.now + length});
+  if (is_computing()) for_each_line(tools, method, CLEAR_BREAKPOINT);
 }
 
 /* These have a `main` that only starts the application's. */
 static bool is_platform(const char *signature) {
-  static const char *const prefixes[] = {"Ljava/", "Ljavax/", "Ljdk/", "Lsun/", "Lcom/sun/", "Lorg/springframework/", "Lorg/apache/", "Lio/quarkus/"};
+  static const char *const prefixes[] = {
+      "Ljava/", "Ljavax/", "Ljdk/", "Lsun/", "Lcom/sun/", "Lorg/apache/", "Lorg/springframework/", "Lio/quarkus/",
+      "Lorg/codehaus/", "Lclojure/", "Lio/opentelemetry/"};
   for (size_t index = 0; index < COUNT(prefixes); index++) {
     if (starts_with(signature, prefixes[index])) return true;
   }
@@ -73,7 +80,9 @@ static void on_class(Tools tools, [[maybe_unused]] void *jni, [[maybe_unused]] v
   char *signature, prefix[sizeof own_prefix];
   if (CALL(GET_SIGNATURE, class, &signature, 0L)) return;
   cut_to_prefix(signature, prefix);
-  bool may_be_own = !is_platform(signature) && (!*own_prefix || !strcmp(prefix, own_prefix));
+  /* The default package has no subpackages. */
+  bool has_prefix = strcmp(own_prefix, "L") ? starts_with(signature, own_prefix) : !strcmp(prefix, "L");
+  bool may_be_own = has_prefix && !is_platform(signature);
   CALL(DEALLOCATE, signature);
 
   void **methods;
@@ -85,12 +94,13 @@ static void on_class(Tools tools, [[maybe_unused]] void *jni, [[maybe_unused]] v
 
   /* The order of the methods differs between runs, so a class gets all its breakpoints or none. */
   if (*own_prefix && breakpoints < BREAKPOINTS_MAX) {
-    for (int index = 0; index < count; index++) for_each_line(tools, methods[index], SET_BREAKPOINT);
+    for (int index = 0; index < count; index++) breakpoints += for_each_line(tools, methods[index], SET_BREAKPOINT);
   }
   CALL(DEALLOCATE, methods);
 }
 
-/* The JVM finds this for `-agentlib:trial`. Any other JVM of the command is left as it is, and so is one that has a debugger. */
+/* The JVM finds this for `-agentlib:trial`. Any other JVM of the command is left as it is, and so is one whose debugger
+ * has taken the breakpoints. */
 EXPORT int Agent_OnLoad_trial(Tools machine, [[maybe_unused]] char *options, [[maybe_unused]] void *reserved) {
   Tools tools;
   if (!me || (*machine)[GET_TOOLS](machine, &tools, (long)VERSION)) return 0;

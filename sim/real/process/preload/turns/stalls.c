@@ -10,13 +10,13 @@ enum { POINTS_BITS = 7 };
 /* Code that passes more of its own places in one turn is computing, and would be too slow with them. */
 enum { PLACES_PER_TURN_MAX = 200000 };
 
-static bool has_own_code;
+static struct { int64_t at; int count; } places;
 
 /* Trial picks other slow threads for each round of a chain. */
 static bool is_slow(const Thread *thread) { return turn.stall_max && mix(thread->rank, turn.starvation) % 2; }
 
-/* Two rounds in three stall threads only in the application's own code, since a stall elsewhere uses up their time. */
-static bool stalls_in_own_code(void) { return has_own_code && mix(turn.starvation, 0) % 3; }
+/* In two rounds of three, a thread that runs the application's own code stalls only there. A stall elsewhere uses up its time. */
+static bool stalls_in_own_code(const Thread *thread) { return thread->has_own_code && mix(turn.starvation, 0) % 3; }
 
 /* While Trial says so, one pool of a broker's threads in three is short of CPU. The others then get ahead of it by whole
  * round trips. */
@@ -41,7 +41,7 @@ int64_t delay_of(Thread *thread) {
 
   uint64_t drawn = mix(turn.now, mix(thread->rank, 0));
   thread->stall.length = 0;
-  if (!is_slow(thread) || stalls_in_own_code() || turn.now < thread->stall.spared_until || drawn % 2) return 0;
+  if (!is_slow(thread) || stalls_in_own_code(thread) || turn.now < thread->stall.spared_until || drawn % 2) return 0;
 
   thread->stall.length = 1 + mix(drawn, 1) % turn.stall_max;
   thread->stall.points_left = mix(drawn, 2) % (1 << mix(drawn, 3) % POINTS_BITS);
@@ -54,22 +54,23 @@ void may_stall(bool is_programs_own) {
   if (me->stall.length && !me->locks && !--me->stall.points_left) block((Wait){.deadline = turn.now + begin_stall(me)});
 }
 
+bool is_computing(void) { return places.at == turn.now && places.count >= PLACES_PER_TURN_MAX; }
+
 /* Only a few places are slow, and each span of the longest stall has others. So a place that is seldom passed gets the same
  * chance as one in a loop. */
-bool pass_own_code(uint64_t place) {
-  static int64_t counted_at;
-  static int count;
-  count = counted_at == turn.now ? count + 1 : 0;
-  counted_at = turn.now;
-  has_own_code = true;
+int64_t pass_own_code(uint64_t place) {
+  /* A finalizer runs when the garbage collector likes. */
+  if (me->is_helper) return 0;
+  if (places.at != turn.now) places.count = 0;
+  places.at = turn.now;
+  places.count++;
 
-  if (stalls_in_own_code() && is_slow(me) && turn.now >= me->stall.spared_until) {
-    uint64_t span = mix(turn.starvation, turn.now / turn.stall_max), one_in = 4 << span % 4;
-    uint64_t drawn = mix(turn.now, mix(me->rank, place));
-    if (mix(place, span) % one_in == 0 && drawn % 2) {
-      me->stall.length = 1 + mix(drawn, 1) % turn.stall_max;
-      block((Wait){.deadline = turn.now + begin_stall(me)});
-    }
-  }
-  return count < PLACES_PER_TURN_MAX;
+  me->has_own_code = true;
+  if (!stalls_in_own_code(me) || !is_slow(me) || turn.now < me->stall.spared_until) return 0;
+
+  uint64_t span = mix(turn.starvation, turn.now / turn.stall_max), one_in = 4 << span % 4;
+  uint64_t drawn = mix(turn.now, mix(me->rank, place));
+  if (mix(place, span) % one_in || drawn % 2) return 0;
+  me->stall.length = 1 + mix(drawn, 1) % turn.stall_max;
+  return begin_stall(me);
 }

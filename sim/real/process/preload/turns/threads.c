@@ -40,9 +40,10 @@ static void *run_thread(void *thread) {
 
 EXPORT int pthread_create(Handle *handle, const void *attributes, void *(*run)(void *), void *argument) {
   if (!me) return REAL(pthread_create)(handle, attributes, run, argument);
+  watch_python();
+
   Thread *thread = add_thread();
   if (!thread) give_up("the process has too many threads for Trial's scheduler\n");
-  watch_python();
 
   int error = REAL(pthread_create)(handle, attributes, run_thread, thread);
   if (error) thread->is_used = thread->is_ready = false;

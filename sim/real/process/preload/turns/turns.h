@@ -93,7 +93,7 @@ typedef struct {
   int signal;      /* one that it has yet to handle */
   int id;          /* the kernel's */
   int may_run;     /* the futex that it sleeps on */
-  bool is_used, is_ready, has_timed_out, is_interrupted, is_helper;
+  bool is_used, is_ready, has_timed_out, is_interrupted, is_helper, has_own_code;
 } Thread;
 
 /* Null in a thread that is outside the schedule. Its calls go to libc. */
@@ -127,8 +127,10 @@ int64_t delay_of(Thread *thread);
 /* Marks a place at which the system might take the CPU from the caller. A JVM passes most of these for its own work too, whose
  * amount differs between runs. */
 void may_stall(bool is_programs_own);
-/* The same for a place in the application's own code. Returns false if the caller should stop reporting it. */
-bool pass_own_code(uint64_t place);
+/* Marks a place in the application's own code. Returns the time for which the caller must stall there. */
+int64_t pass_own_code(uint64_t place);
+/* Returns true if this turn has passed so many of them that the caller should stop reporting the present one. */
+bool is_computing(void);
 
 /* python.c */
 

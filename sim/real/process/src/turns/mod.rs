@@ -24,7 +24,6 @@ mod service;
 mod template;
 mod watchdog;
 
-use std::ffi::OsString;
 use std::fs::File;
 use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, ErrorKind, Read, Seek, Write};
@@ -141,9 +140,10 @@ impl Scheduler {
 
     /// Lets the threads of a service on the JVM or CPython stall in its own code too. That code then runs more slowly.
     pub fn reach_own_code(launch: &mut Launch) {
-        const OPTIONS: &str = "JAVA_TOOL_OPTIONS";
-        let mut options = OsString::from("-agentlib:trial ");
-        options.extend(launch.variable(OPTIONS));
+        // A JVM reads these last. Only one agent can set breakpoints, and a debugger ends the JVM if it comes second.
+        const OPTIONS: &str = "_JAVA_OPTIONS";
+        let mut options = launch.variable(OPTIONS).unwrap_or_default();
+        options.push(" -agentlib:trial");
         launch.env.extend([(OPTIONS.into(), options), ("TRIAL_TURNS_OWN_CODE".into(), "1".into())]);
     }
 

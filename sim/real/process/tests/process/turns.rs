@@ -394,5 +394,5 @@ fn a_thread_of_java_stalls_between_two_locked_parts() {
     let classes = classes.path().to_str().unwrap();
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/Counters.java");
     assert!(Command::new("javac").args(["-d", classes, source]).status().unwrap().success());
-    assert_stalls_only_in_real_gaps(&["java", "-cp", classes, "Counters"]);
+    assert_stalls_only_in_real_gaps(&["java", "-cp", classes, "counting.Counters"]);
 }

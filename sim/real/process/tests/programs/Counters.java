@@ -1,3 +1,5 @@
+package counting;
+
 /** Two threads count, and then it prints how many of their steps were lost: first in two locked parts, and then in one. */
 public class Counters {
     static int split, whole;

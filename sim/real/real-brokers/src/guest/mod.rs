@@ -40,8 +40,8 @@ const SERVICE_FLAGS: &str = concat!(
     "-XX:+IgnoreUnrecognizedVMOptions -Xbatch ",
     // These keep the machine out of the run, and choose the collector that has no threads to race with.
     "-XX:-UseContainerSupport -XX:+NeverActAsServerClassMachine ",
-    // These make a start cheaper. The run without the scheduler has verified the classes.
-    "-XX:CompileThresholdScaling=10 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:ArchiveRelocationMode=0 ",
+    // These make a start cheaper.
+    "-XX:CompileThresholdScaling=10 -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 ",
 );
 
 /// A host whose program takes turns. It outlasts its processes, which belong to the caller.
