@@ -211,7 +211,9 @@ fn attempt_once(
         exhausted,
     };
     let broken = cluster.violations.first().map(|violation| violation.property.to_string());
-    conclude(&mut record, &as_told(it, &seen), &evidence, broken);
+    let told = as_told(it, &seen);
+    record.about = words::about(shared.plan, &told);
+    conclude(&mut record, &told, &evidence, broken);
     record.reservations = warnings::of_try(&cluster.reservations, &evidence);
     if it.script == Script::AsWritten && !schedule.is_empty() {
         record.account.fault = Some(format!("the scenario's fault schedule ran ({})", listed(&schedule, 3)));
@@ -230,9 +232,8 @@ fn attempt_once(
 /// Leaves a `kill-at-risk` that never fired out of the words for a try. No reservation tells of that, as it does for other steps.
 fn as_told(it: &Try, seen: &Seen) -> Try {
     let mut told = it.clone();
-    let has_fired = seen.played.iter().flatten().any(|step| step.verb == Verb::KillAtRisk);
     if let Script::Chain(chain) = &mut told.script
-        && !has_fired
+        && !seen.has_played(Verb::KillAtRisk)
     {
         for round in &mut chain.rounds {
             round.retain(|step| step.verb != Verb::KillAtRisk);

@@ -56,6 +56,10 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
         Script::Resend => (gravest != HarmKind::Lost).then_some(Mistake::NoDeduplication),
         // Several faults struck, so the requests of the whole try do not tell which mistake mattered.
         Script::AsWritten => None,
+        // Trial has seen a commit without its output.
+        Script::Chain(_) if gravest == HarmKind::Lost && evidence.seen.has_played(Verb::KillAtRisk) => {
+            Some(Mistake::EarlyCommit)
+        }
         Script::Chain(chain) => of_failed_service(evidence, chain, gravest),
         _ if matches!(gravest, HarmKind::Lost | HarmKind::Partial) => of_loss(evidence, gravest),
         _ if gravest == HarmKind::Twice || evidence.plan.comparison == Comparison::Table => {

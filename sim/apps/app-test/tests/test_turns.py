@@ -75,7 +75,8 @@ def test_a_kill_waits_until_a_record_is_at_risk_and_so_spares_a_sound_applicatio
     flags = f"{COPY} --promise at-least-once --only chain:stall:1s+kill-at-risk:75s+steady:2s --orders 8"
     racy, sound = (judge(flags, [*THREADED, way]) for way in ("hopes", "waits"))
 
-    assert racy["verdict"] == "fail" and "its commits and its outputs disagreed" in racy["why"]
+    assert racy["mistake"] == "early-commit" and "its commits and its outputs disagreed" in racy["why"]
+    assert not any("killed" in case["about"] for case in sound["tries"])
     assert sound["verdict"] == "pass" and not sound["reservations"]
     assert leading(racy)["simulated_ns"] > 75e9 > max(case["simulated_ns"] for case in sound["tries"]), "only one was killed"
 

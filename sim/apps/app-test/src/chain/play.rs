@@ -70,7 +70,12 @@ pub(crate) fn play(player: &mut Player<'_, '_>, chain: &Chain) -> Result<Option<
     let baseline = player.rig.baseline.expect("faults follow the runs without faults");
     let repertoire = Repertoire { plan: player.rig.plan, baseline, app: player.rig.target };
     if let Some(step) = chain.steps().find(|step| !repertoire.suits(step)) {
-        return Err(Halt::because(format!("the step {step} does not suit this application; leave it out")));
+        let why = if step.verb == Verb::Stall {
+            "needs the scheduler"
+        } else {
+            "does not suit this application; leave it out"
+        };
+        return Err(Halt::because(format!("the step {step} {why}")));
     }
 
     player.rig.stalls_in_own_code = chain.has(Verb::Stall);

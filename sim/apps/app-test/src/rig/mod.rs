@@ -62,7 +62,7 @@ use self::requests::Requests;
 use self::stalls::Stalls;
 use self::tap::Tap;
 use crate::baseline::Baseline;
-use crate::chain::Step;
+use crate::chain::{Step, Verb};
 use crate::conduct::{Conduct, Offsets};
 use crate::obstacle::{Halt, Obstacle};
 use crate::plan::is_of_one_try;
@@ -211,6 +211,11 @@ impl Seen {
     /// Returns `None` until an instance is up.
     pub fn follows_clock(&self) -> Option<bool> {
         self.come_up.values().copied().min()
+    }
+
+    /// Returns true if such a step of a chain has fired.
+    pub fn has_played(&self, verb: Verb) -> bool {
+        self.played.iter().flatten().any(|step| step.verb == verb)
     }
 
     /// Counts the exits with an error.

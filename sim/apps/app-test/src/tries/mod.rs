@@ -294,7 +294,13 @@ pub(crate) fn select(mut tries: Vec<Try>, plan: &TestPlan) -> Result<Vec<Try>, O
     };
     if let Some(unknown) = selection.only.iter().find(|word| !is_known(word)) {
         let names = Vec::from_iter(SortedSet::from_iter(tries.iter().map(|it| it.name.as_str())));
-        let bound = if plan.timing.max_downtime.is_some() { " with this --max-downtime" } else { "" };
+        let bound = if selects(unknown, "slow-threads") && !plan.takes_turns() {
+            " without the scheduler"
+        } else if plan.timing.max_downtime.is_some() {
+            " with this --max-downtime"
+        } else {
+            ""
+        };
         return Err(Obstacle::new(format!(
             "--only {unknown}: this application gets no such test case{bound}; it gets {}",
             names.join(", ")
