@@ -298,7 +298,7 @@ impl<'a> Repertoire<'a> {
         let conduct = self.conduct();
         let (kill, fetch) = (Step { verb: Verb::Kill, ..self.restart() }, conduct.fetch_api());
 
-        // Where Trial can wait for the right moment, a kill at any other is a waste.
+        // Where Trial can check each commit, a kill after any other one is a waste.
         let needs_kills = self.kill_at_risk().is_none();
         let mut steps =
             Vec::from_iter(conduct.commit().filter(|_| needs_kills).map(|commit| kill.after(commit)));
@@ -307,8 +307,7 @@ impl<'a> Repertoire<'a> {
         }
         steps.extend([Verb::Join.step(), self.restart()]);
         if conduct.sends(ApiKey::Produce) {
-            steps.push(self.restart().before(ApiKey::Produce));
-            steps.extend(needs_kills.then_some(kill.before(ApiKey::Produce)));
+            steps.extend([kill, self.restart()].map(|step| step.before(ApiKey::Produce)));
         }
         steps.into_iter().filter_map(|step| self.fitted(step)).collect()
     }
@@ -323,6 +322,12 @@ impl<'a> Repertoire<'a> {
         let mut rounds = Vec::from_iter(kill.map(|kill| vec![stall, kill, Verb::Steady.lasting(2)]));
         for fault in self.races().into_iter().take(RACES_BY_DEFAULT - rounds.len()) {
             rounds.push([stall].into_iter().chain(kill).chain([fault]).collect());
+        }
+
+        // A commit may leave together with the write that it should have waited for. No later kill takes that write back.
+        if kill.is_some() {
+            let second_write = Step { verb: Verb::Kill, nth: 2, ..self.restart() }.before(ApiKey::Produce);
+            rounds.push(vec![stall, Verb::SlowLink.step().during(Span::from_millis(50)), second_write]);
         }
         if rounds.is_empty() {
             rounds.push(vec![stall]);
