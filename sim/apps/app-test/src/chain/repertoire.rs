@@ -298,10 +298,13 @@ impl<'a> Repertoire<'a> {
         let conduct = self.conduct();
         let (kill, fetch) = (Step { verb: Verb::Kill, ..self.restart() }, conduct.fetch_api());
 
-        // Where Trial can check each commit, a kill after any other one is a waste.
-        let needs_kills = self.kill_at_risk().is_none();
-        let mut steps =
-            Vec::from_iter(conduct.commit().filter(|_| needs_kills).map(|commit| kill.after(commit)));
+        let mut steps = Vec::new();
+        // Where Trial can check each commit, a kill after an unchecked one is a waste.
+        if self.kill_at_risk().is_none()
+            && let Some(commit) = conduct.commit()
+        {
+            steps.push(kill.after(commit));
+        }
         if self.plan.drive() == Drive::Streams {
             steps.push(self.restart().after(fetch));
         }

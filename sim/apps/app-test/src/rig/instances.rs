@@ -148,11 +148,13 @@ impl Rig<'_> {
         if action == ProcessAction::Start {
             return if self.instances[instance as usize].is_wanted { self.spawn(instance) } else { Ok(()) };
         }
+
         let mark = self.mark();
         self.worked_at = mark.at;
         let Instance { running: Some(running), guest, .. } = &mut self.instances[instance as usize] else {
             return Ok(());
         };
+
         let what = match action {
             ProcessAction::Kill | ProcessAction::Start => {
                 self.reap(instance);
@@ -183,6 +185,7 @@ impl Rig<'_> {
                 "woke up"
             }
         };
+
         self.seen.events.push(TryEvent { at_ns: at.0, what: format!("{} {what}", self.who(instance)) });
         Ok(())
     }
