@@ -233,7 +233,7 @@ fn attempt_once(
 fn as_told(it: &Try, seen: &Seen) -> Try {
     let mut told = it.clone();
     if let Script::Chain(chain) = &mut told.script
-        && !seen.has_played(Verb::KillAtRisk)
+        && seen.hazard.is_none()
     {
         for round in &mut chain.rounds {
             round.retain(|step| step.verb != Verb::KillAtRisk);

@@ -14,7 +14,7 @@ use crate::TestPlan;
 use crate::attempt::Findings;
 use crate::baseline::Baseline;
 use crate::catch_up::Stall;
-use crate::chain::{Chain, Verb};
+use crate::chain::{Chain, Hazard, Verb};
 use crate::client_bugs::Hang;
 use crate::conduct::Conduct;
 use crate::mistake::{Mention, Mistake};
@@ -56,9 +56,8 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
         Script::Resend => (gravest != HarmKind::Lost).then_some(Mistake::NoDeduplication),
         // Several faults struck, so the requests of the whole try do not tell which mistake mattered.
         Script::AsWritten => None,
-        // Trial has seen a commit without its output.
-        Script::Chain(_) if gravest == HarmKind::Lost && evidence.seen.has_played(Verb::KillAtRisk) => {
-            Some(Mistake::EarlyCommit)
+        Script::Chain(_) if gravest == HarmKind::Lost && evidence.seen.hazard == Some(Hazard::Loss) => {
+            Some(if evidence.conduct.has_no_acks { Mistake::NoAcks } else { Mistake::EarlyCommit })
         }
         Script::Chain(chain) => of_failed_service(evidence, chain, gravest),
         _ if matches!(gravest, HarmKind::Lost | HarmKind::Partial) => of_loss(evidence, gravest),
@@ -169,8 +168,12 @@ fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
             Some(_) => Mistake::CommitAfterRefusedWrite,
             None => Mistake::DropsRefusedWrite,
         },
-        // Without acks, there is no confirmation for which the commit could wait.
-        _ if was_committed == Some(true) && conduct.has_no_acks => Mistake::NoAcks,
+        // Without acks, there is no confirmation for which the commit could wait. It may also have been on its way at the kill.
+        _ if conduct.has_no_acks
+            && (was_committed == Some(true) || evidence.origin_of_loss() == Some(Origin::Commit)) =>
+        {
+            Mistake::NoAcks
+        }
         _ if was_committed == Some(true) => Mistake::EarlyCommit,
         _ if is_relay && evidence.writes_to(WriteKind::Database) => Mistake::OutboxDrops,
         _ if has_both && evidence.harms_of(kind).all(is_only_stored) => Mistake::DualWrite,

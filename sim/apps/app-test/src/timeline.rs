@@ -19,6 +19,7 @@ use trial_wire::{ApiKey, RequestKind, StrBytes};
 use crate::attempt::Findings;
 use crate::baseline::Baseline;
 use crate::catch_up::{Caught, Stall};
+use crate::chain::Hazard;
 use crate::client_bugs::Library;
 use crate::conduct::{Conduct, Offsets, Partition, Write};
 use crate::diagnosis::Evidence;
@@ -129,6 +130,7 @@ pub(crate) enum Fact {
     NoStrike,
     /// The offset in `in` that was committed at the first kill.
     KilledAt(i64),
+    KilledFor(Hazard),
     Exhausted,
     /// These inputs are harmed. The harm names their outputs so far.
     Harmed(HarmKind, &'static str),
@@ -417,6 +419,7 @@ impl State {
             Fact::KilledAt(offset) => {
                 self.seen.committed_at_kill = Some(Offsets::from([(partition("in"), offset)]))
             }
+            Fact::KilledFor(hazard) => self.seen.hazard = Some(hazard),
             Fact::Exhausted => self.exhausted += 1,
             Fact::Harmed(kind, ids) => {
                 for input in records("in", ids) {

@@ -20,6 +20,7 @@ use trial_text::format::listed;
 
 pub(crate) use self::play::play;
 pub(crate) use self::repertoire::Repertoire;
+pub(crate) use self::risk::Hazard;
 pub(crate) use self::search::Search;
 pub(crate) use self::step::{Role, Step, Verb};
 

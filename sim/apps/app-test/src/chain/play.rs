@@ -248,7 +248,12 @@ impl Performance<'_, '_, '_> {
     fn watch(&mut self, kill: &Step) -> Result<(), Halt> {
         if self.player.rig.clients.watcher.is_none() {
             let Repertoire { plan, baseline, .. } = self.repertoire;
-            self.player.rig.start_watcher()?;
+            // Outputs that Trial has yet to read would look like missing ones.
+            if !self.player.rig.start_watcher()? {
+                self.player.rig.clients.watcher = None;
+                self.idle.push(*kill);
+                return Ok(());
+            }
             self.risk = Some(Risk::new(plan.promise, &baseline.outputs));
         }
 
@@ -273,10 +278,12 @@ impl Performance<'_, '_, '_> {
                 risk.add_output(entry);
             }
         }
-        if !risk.has_open_inputs() || !risk.look(&rig.reading().committed()) {
+        if !risk.has_open_inputs() {
             return Ok(());
         }
+        let Some(hazard) = risk.look(&rig.reading().committed()) else { return Ok(()) };
 
+        rig.seen.hazard = Some(hazard);
         (self.risk, self.waiting_kill) = (None, None);
         let downtime = kill.time.unwrap_or_default();
         self.busy_until = self.busy_until.max(rig.now() + downtime);

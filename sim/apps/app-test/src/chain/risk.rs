@@ -11,6 +11,15 @@ use crate::conduct::Offsets;
 use crate::plan::Drive;
 use crate::reading::is_committed;
 
+/// What a crash would do to a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Hazard {
+    /// Its offset is committed, and an output is missing.
+    Loss,
+    /// It has an output, and its offset is not committed.
+    Repeat,
+}
+
 /// Compares the commits of one application with its outputs.
 pub(super) struct Risk<'a> {
     promise: Promise,
@@ -21,7 +30,7 @@ pub(super) struct Risk<'a> {
     /// The inputs that lack their commit or their output.
     open: Vec<Entry>,
     /// The ids that were at risk at the last look.
-    suspects: Vec<String>,
+    suspects: Vec<(Hazard, String)>,
 }
 
 impl<'a> Risk<'a> {
@@ -67,23 +76,24 @@ impl<'a> Risk<'a> {
         !self.suspects.is_empty()
     }
 
-    /// Returns true if a record is at risk for the second look in a row. One look proves nothing, since Trial reads an output a
-    /// moment after it is written.
-    pub fn look(&mut self, committed: &Offsets) -> bool {
+    /// Returns the gravest hazard that a record has for the second look in a row. One look proves nothing, since Trial reads an
+    /// output a moment after it is written.
+    pub fn look(&mut self, committed: &Offsets) -> Option<Hazard> {
         let before = std::mem::take(&mut self.suspects);
         self.open.retain(|input| {
             let (Some(id), Some(place)) = (&input.id, &input.place) else { return false };
             let written = self.written.get(id).copied().unwrap_or_default();
             let (has_commit, is_whole) = (is_committed(committed, place), written >= self.owed[&id.as_str()]);
 
-            let may_be_lost = has_commit && !is_whole && self.promise != Promise::AtMostOnce;
-            let may_be_repeated = !has_commit && written > 0 && self.promise != Promise::AtLeastOnce;
-            if may_be_lost || may_be_repeated {
-                self.suspects.push(id.clone());
+            if has_commit && !is_whole && self.promise != Promise::AtMostOnce {
+                self.suspects.push((Hazard::Loss, id.clone()));
+            }
+            if !has_commit && written > 0 && self.promise != Promise::AtLeastOnce {
+                self.suspects.push((Hazard::Repeat, id.clone()));
             }
             !(has_commit && is_whole)
         });
-        self.suspects.iter().any(|id| before.contains(id))
+        self.suspects.iter().filter(|it| before.contains(it)).map(|(hazard, _)| *hazard).min()
     }
 }
 
@@ -99,7 +109,7 @@ mod tests {
     }
 
     /// The inputs are `a`, `filtered` and `b`, which has two outputs. Returns the answers of two looks.
-    fn looks(promise: Promise, committed: i64, written: &[&str]) -> [bool; 2] {
+    fn looks(promise: Promise, committed: i64, written: &[&str]) -> [Option<Hazard>; 2] {
         let usual = [entry("a", "out", 0), entry("b", "out", 1), entry("b", "audit", 0)];
         let mut risk = Risk::new(promise, &usual);
         (0..).zip(["a", "filtered", "b"]).for_each(|(offset, id)| risk.add_input(entry(id, "in", offset)));
@@ -111,22 +121,27 @@ mod tests {
 
     #[test]
     fn a_commit_without_its_output_is_a_risk_at_the_second_look() {
-        assert_eq!(looks(Promise::AtLeastOnce, 3, &["b", "b"]), [false, true]);
-        assert_eq!(looks(Promise::AtLeastOnce, 3, &["a", "b"]), [false, true], "the second output is owed");
-        assert_eq!(looks(Promise::AtLeastOnce, 3, &["a", "b", "b"]), [false, false]);
-        assert_eq!(looks(Promise::AtMostOnce, 3, &[]), [false, false]);
+        assert_eq!(looks(Promise::AtLeastOnce, 3, &["b", "b"]), [None, Some(Hazard::Loss)]);
         assert_eq!(
-            looks(Promise::AtLeastOnce, 2, &["a"]),
-            [false, false],
-            "a filtered input needs no output"
+            looks(Promise::AtLeastOnce, 3, &["a", "b"]),
+            [None, Some(Hazard::Loss)],
+            "the second output is owed"
         );
+        assert_eq!(looks(Promise::AtLeastOnce, 3, &["a", "b", "b"]), [None, None]);
+        assert_eq!(looks(Promise::AtMostOnce, 3, &[]), [None, None]);
+        assert_eq!(looks(Promise::AtLeastOnce, 2, &["a"]), [None, None], "a filtered input needs no output");
     }
 
     #[test]
     fn an_output_without_its_commit_is_a_risk_unless_duplicates_are_allowed() {
-        assert_eq!(looks(Promise::AtMostOnce, 0, &["a"]), [false, true]);
-        assert_eq!(looks(Promise::ExactlyOnce, 0, &["a"]), [false, true]);
-        assert_eq!(looks(Promise::AtLeastOnce, 0, &["a"]), [false, false]);
-        assert_eq!(looks(Promise::ExactlyOnce, 1, &["a"]), [false, false]);
+        assert_eq!(looks(Promise::AtMostOnce, 0, &["a"]), [None, Some(Hazard::Repeat)]);
+        assert_eq!(looks(Promise::ExactlyOnce, 0, &["a"]), [None, Some(Hazard::Repeat)]);
+        assert_eq!(looks(Promise::AtLeastOnce, 0, &["a"]), [None, None]);
+        assert_eq!(looks(Promise::ExactlyOnce, 1, &["a"]), [None, None]);
+    }
+
+    #[test]
+    fn a_loss_is_graver_than_a_repeat() {
+        assert_eq!(looks(Promise::ExactlyOnce, 1, &["b"]), [None, Some(Hazard::Loss)]);
     }
 }

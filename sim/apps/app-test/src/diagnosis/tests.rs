@@ -78,6 +78,8 @@ fn losses_of_a_consumer() {
             (&[Resumes(Origin::Own, 2), Sends(EndTxn)], None),
             (&[Resumes(Origin::Own, 2), InGroup, UsuallyCommits], None),
             (&[Resumes(Origin::Commit, 2)], None),
+            (&[Resumes(Origin::Commit, 2), AcksZero], Some(NoAcks)),
+            (&[Resumes(Origin::Commit, 1), AcksZero], None),
             (&[AcksOne], None),
             (&[HasRows, Produces("out"), Outputs("1")], None),
         ],
@@ -86,6 +88,20 @@ fn losses_of_a_consumer() {
         &Script::KillWhileProcessing(vec![30, 60], Span::ZERO),
         &[AtEnd, WritesTo(Database), LOSS],
         &[(&[KilledAt(2)], Some(EarlyCommit)), (&[KilledAt(1)], None)],
+    );
+}
+
+#[test]
+fn a_kill_at_risk_names_the_commit_only_if_that_was_ahead() {
+    check(
+        &Script::Chain(Chain::new(vec![vec![Verb::KillAtRisk.lasting(1)]])),
+        &[LOSS],
+        &[
+            (&[KilledFor(Hazard::Loss)], Some(EarlyCommit)),
+            (&[KilledFor(Hazard::Loss), AcksZero], Some(NoAcks)),
+            (&[KilledFor(Hazard::Repeat)], None),
+            (&[], None),
+        ],
     );
 }
 

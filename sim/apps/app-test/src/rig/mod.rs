@@ -62,7 +62,7 @@ use self::requests::Requests;
 use self::stalls::Stalls;
 use self::tap::Tap;
 use crate::baseline::Baseline;
-use crate::chain::{Step, Verb};
+use crate::chain::{Hazard, Step};
 use crate::conduct::{Conduct, Offsets};
 use crate::obstacle::{Halt, Obstacle};
 use crate::plan::is_of_one_try;
@@ -194,6 +194,8 @@ pub(crate) struct Seen {
     pub reactions: Vec<Reaction>,
     /// The same rounds, without the steps whose request never came.
     pub played: Vec<Vec<Step>>,
+    /// The reason for which `kill-at-risk` fired.
+    pub hazard: Option<Hazard>,
     /// The process of each application that could take turns, or the reason why none can. Only the first run looks.
     pub services: SortedMap<usize, Result<Service, &'static str>>,
     /// The most CPU time that a process has taken. Only the first run looks.
@@ -211,11 +213,6 @@ impl Seen {
     /// Returns `None` until an instance is up.
     pub fn follows_clock(&self) -> Option<bool> {
         self.come_up.values().copied().min()
-    }
-
-    /// Returns true if such a step of a chain has fired.
-    pub fn has_played(&self, verb: Verb) -> bool {
-        self.played.iter().flatten().any(|step| step.verb == verb)
     }
 
     /// Counts the exits with an error.
@@ -500,14 +497,14 @@ impl<'a> Rig<'a> {
         self.clients.reader.is_at_end(self.cluster.run())
     }
 
-    /// Starts [`OwnClients::watcher`], and waits until it has caught up.
-    pub fn start_watcher(&mut self) -> Result<(), Halt> {
+    /// Starts [`OwnClients::watcher`], and returns true once it has caught up, or false if it does not.
+    pub fn start_watcher(&mut self) -> Result<bool, Halt> {
         let topics = self.plan.sink.topics.iter().chain(self.plan.streams());
         self.clients.watcher = Some(Reader::new(self.run(), self.plan, topics));
 
         let has_caught_up =
             |rig: &mut Self| rig.clients.watcher.as_mut().is_some_and(|it| it.is_at_end(rig.cluster.run()));
-        self.wait(Patience::of(5, 5, 0), has_caught_up).map(drop)
+        self.wait(Patience::of(5, 5, 0), has_caught_up)
     }
 
     /// Runs `--result`.
