@@ -31,6 +31,7 @@ mod scenario;
 mod sealed;
 mod services;
 mod tables;
+mod test_cluster;
 mod text;
 mod unobeyed;
 
@@ -67,6 +68,7 @@ pub use tables::region::{Link, Region};
 pub use tables::share_group::{ExpectedShareGroup, ShareGroup};
 pub use tables::topic::{Topic, is_topic_name};
 pub use tables::variants::{NoSuchVariant, ProtocolChoice, Variant, Variants};
+pub use test_cluster::quick_configs;
 pub use text::{culprit, explain, of_key};
 pub use trial_metadata::config::{ConfigKind, ConfigLink, TOPIC_CONFIGS, broker_configs};
 pub use trial_node::config::{Value, properties};

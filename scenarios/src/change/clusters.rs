@@ -16,7 +16,7 @@ use crate::read::spelled;
 use crate::tables::region::unknown_place;
 
 /// The fields of `[cluster]`, which `cluster.NAME.FIELD` sets.
-const CLUSTER_FIELDS: [&str; 19] = [
+const CLUSTER_FIELDS: [&str; 20] = [
     "kafka",
     "regions",
     "nodes",
@@ -31,6 +31,7 @@ const CLUSTER_FIELDS: [&str; 19] = [
     "racks",
     "controller_racks",
     "features",
+    "warm",
     "supervisor",
     "node_config",
     "recovery",

@@ -117,7 +117,8 @@ impl Scenario {
         consumer_groups.contains(group).then_some(("group", what))
     }
 
-    fn lacks_share_groups(&self) -> Option<String> {
+    /// Returns the reason why the cluster has no share groups, if it has none.
+    pub fn lacks_share_groups(&self) -> Option<String> {
         if !self.can_have_share_groups() {
             let kafka = self.behavior().kafka();
             return Some(format!(

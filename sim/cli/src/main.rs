@@ -10,6 +10,7 @@
 )]
 
 // Shared by several commands.
+mod huge_pages;
 mod import_notes;
 mod importer;
 mod keeper;

@@ -225,6 +225,7 @@ fn setup(scenario: &Scenario) -> SetupWorkload {
         brokers: scenario.cluster.nodes,
         topics: topics.collect(),
         group_configs: scenario.share_group_configs(),
+        first_calls: crate::warm_up::first_calls(scenario),
         config: SortedMap::new(),
     }
 }

@@ -58,6 +58,7 @@ pub mod spec;
 mod stuck;
 mod symptoms;
 mod view;
+mod warm_up;
 
 pub use app::OutsideHost;
 pub use built_in::ReadScenario;

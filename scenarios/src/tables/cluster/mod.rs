@@ -80,6 +80,9 @@ pub struct Cluster {
     /// Initial feature levels, by their Kafka names.
     #[serde(default)]
     pub features: SortedMap<String, i16>,
+    /// True if the cluster is like one that has had clients: its coordinators' topics exist, and its brokers have producer
+    /// ids. By default it is true only under `trial serve`.
+    pub warm: Option<bool>,
     /// Starts a broker or controller again that has exited by itself, as in `{ restart_after = "10s" }`. By default
     /// it stays down.
     pub supervisor: Option<Supervisor>,

@@ -64,6 +64,7 @@ pub fn measure(
     job: Option<&str>,
     progress: &mut TerminalProgress,
 ) -> Result<Option<BenchRecord>> {
+    crate::huge_pages::disable();
     let timing = timing(bench, plan, REAL);
     let mut cluster = cluster(remote)?;
     let bench = &without_missing_topic(bench, plan, &cluster);

@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use toml::{Table, Value};
 use trial_commands::out::complain;
-use trial_scenarios::{Scenario, Setting};
+use trial_scenarios::{Scenario, Setting, quick_configs};
 use trial_text::format::counted;
 
 /// The replicas of a topic, if the cluster has that many brokers and no default of its own.
@@ -38,6 +38,14 @@ impl ClusterArgs {
             "--brokers: a Compose file has one service for each broker; change that file"
         );
         Ok(())
+    }
+
+    /// Tunes a cluster for tests. That is not for one in a data folder, whose transactional ids would move if the number of
+    /// partitions changed.
+    pub(super) fn quickened(&self, scenario: Scenario) -> Result<Scenario> {
+        let brokers = self.brokers.unwrap_or(scenario.cluster.nodes);
+        let configs = quick_configs(brokers, scenario.behavior().kafka());
+        Ok(scenario.with_settings(&parsed(&as_settings(&configs))?)?)
     }
 
     /// Applies the flags. A cluster that `is_bare` comes from no file, so its replicas follow its size.
@@ -107,7 +115,11 @@ fn replicas_within(brokers: u32) -> Vec<String> {
         ("min.insync.replicas", 1),
         ("transaction.state.log.min.isr", 1),
     ];
-    configs.map(|(name, value)| format!("cluster.config.{name}={value}")).into()
+    as_settings(&configs)
+}
+
+fn as_settings(configs: &[(&str, u32)]) -> Vec<String> {
+    configs.iter().map(|(name, value)| format!("cluster.config.{name}={value}")).collect()
 }
 
 fn parsed(settings: &[String]) -> Result<Vec<Setting>> {

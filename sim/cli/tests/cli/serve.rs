@@ -9,8 +9,10 @@ use bytes::{Bytes, BytesMut};
 use trial_sorted::Sort;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;
-use trial_wire::messages::{MetadataRequest, ShareGroupHeartbeatRequest};
-use trial_wire::{BatchBuilder, Compression, RequestKind, ResponseKind};
+use trial_wire::messages::{
+    FindCoordinatorRequest, InitProducerIdRequest, MetadataRequest, ShareGroupHeartbeatRequest,
+};
+use trial_wire::{BatchBuilder, Compression, ErrorCode, RequestKind, ResponseKind};
 
 use crate::harness::{folder, text, trial_in};
 
@@ -239,4 +241,47 @@ fn flags_describe_a_cluster_without_a_file() {
             .unwrap();
         assert!(output.status.success(), "{output:?}");
     }
+}
+
+/// Returns the errors of a first client's requests: for a producer id at each broker, and for each kind of coordinator.
+fn first_errors(name: &str, flags: &[&str]) -> (Vec<i16>, [i16; 3]) {
+    let folder = folder(name);
+    let recording = ["--kafka", "4.2", "--exit-with-stdin", "--record", "s.trial"];
+    let mut served = Served::start(&folder, &[&recording[..], flags].concat());
+    let addresses = served.addresses("bootstrap.servers");
+    let mut sockets = Vec::from_iter(addresses.iter().map(|address| TcpStream::connect(address).unwrap()));
+
+    let of_ids = Vec::from_iter(sockets.iter_mut().map(|socket| {
+        let request = InitProducerIdRequest::default().with_transactional_id(None);
+        let ResponseKind::InitProducerId(answer) = ask(socket, 5, &request.into()) else { panic!() };
+        answer.error_code
+    }));
+    let of_coordinators = [0, 1, 2].map(|key_type| {
+        let keys = vec!["g:AAAAAAAAAAAAAAAAAAAAAg:0".into()];
+        let request = FindCoordinatorRequest::default().with_key_type(key_type).with_coordinator_keys(keys);
+        let ResponseKind::FindCoordinator(answer) = ask(&mut sockets[0], 6, &request.into()) else {
+            panic!()
+        };
+        answer.coordinators[0].error_code
+    });
+
+    drop(served.process.stdin.take());
+    served.passed();
+    let replay = trial_in(&folder).args(["replay", "s.trial"]).output().unwrap();
+    assert_eq!(replay.status.code(), Some(0), "{}", text(&replay.stdout));
+    (of_ids, of_coordinators)
+}
+
+#[test]
+fn the_first_client_meets_a_cold_start_only_on_request() {
+    let [loading, unavailable] =
+        [ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable].map(|it| it.code());
+    assert_eq!(first_errors("serve-warm", &[]), (vec![0; 3], [0; 3]));
+    assert_eq!(
+        first_errors("serve-cold", &["--set", "cluster.warm=false"]),
+        (vec![loading; 3], [unavailable; 3])
+    );
+
+    let too_many = ["--set", "transaction.state.log.replication.factor=4"];
+    assert_eq!(first_errors("serve-too-few", &too_many), (vec![0; 3], [0, unavailable, 0]));
 }

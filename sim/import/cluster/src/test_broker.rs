@@ -6,8 +6,9 @@ use serde::Deserialize;
 use trial_metadata::config::ConfigScope;
 use trial_node::{KafkaVersion, Span};
 use trial_scenarios::ports::{BrokerPort, NamedListener, Place, PortPlan};
+use trial_scenarios::quick_configs;
 use trial_scenarios::server_properties::{Configs, LeftOut};
-use trial_scenarios::write::{ClusterSpec, Draft, DraftSection};
+use trial_scenarios::write::{ClusterSpec, Draft, DraftSection, Entry};
 use trial_sorted::SortedMap;
 
 use crate::ImportError;
@@ -103,9 +104,15 @@ impl TestBroker {
             config.entry(name.to_owned()).or_insert(usual.to_string());
         }
 
+        for (name, value) in quick_configs(brokers, kafka) {
+            config.entry(name.to_owned()).or_insert(value.to_string());
+        }
+
         let mut draft = Draft::new("stand-in", "", Span::from_secs(6));
         let cluster = ClusterSpec { nodes: brokers, kafka: Some(kafka), config, ..ClusterSpec::default() };
-        draft.sections.push(DraftSection::cluster(&cluster));
+        let mut cluster = DraftSection::cluster(&cluster);
+        cluster.extend(vec![Entry::value("warm", true)]);
+        draft.sections.push(cluster);
         for (name, partitions) in &self.topics {
             draft.sections.push(DraftSection::topic(name, *partitions, brokers, &Configs::new()));
         }

@@ -1,6 +1,6 @@
 //! The setup workload: creates the topics that the other workloads use.
 
-use trial_client::admin::{Admin, AdminCall, AdminConfig, AlterConfig, ConfigTarget, NewTopic};
+use trial_client::admin::{Admin, AdminCall, AdminConfig, AlterConfig, ConfigTarget, NewTopic, RawCall};
 use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_node::{ConnId, HaltReason, Input, Io, Now, OpenError, Time};
@@ -24,6 +24,8 @@ pub struct SetupWorkload {
     pub topics: Vec<NewTopic>,
     /// Group configs, by group. They are set first, so that no member finds a topic before they hold.
     pub group_configs: SortedMap<String, SortedMap<String, String>>,
+    /// Calls that are made only for their effects, once the topics have leaders. Their answers are ignored.
+    pub first_calls: Vec<RawCall>,
     /// Kafka admin client configs.
     pub config: SortedMap<String, String>,
 }
@@ -56,6 +58,8 @@ enum SetupProgress {
     Configuring,
     Creating,
     AwaitLeaders,
+    /// This many of the first calls have no answer yet.
+    Calling(usize),
     Done,
 }
 
@@ -135,10 +139,25 @@ impl Setup {
             }
             SetupProgress::Configuring => self.take_configuration(now, io),
             SetupProgress::Creating => self.take_answer(now, io),
-            SetupProgress::AwaitLeaders if self.all_led() => self.stage = SetupProgress::Done,
+            SetupProgress::AwaitLeaders if self.all_led() => self.make_first_calls(now),
             SetupProgress::AwaitLeaders => self.refresh_metadata(now, io),
+            SetupProgress::Calling(open) => {
+                let answered = self.admin.answers().count();
+                self.await_calls(open - answered);
+            }
             SetupProgress::Done => {}
         }
+    }
+
+    fn make_first_calls(&mut self, now: Now) {
+        for call in &self.plan.first_calls {
+            self.admin.call(now, AdminCall::Raw(Box::new(call.clone())));
+        }
+        self.await_calls(self.plan.first_calls.len());
+    }
+
+    fn await_calls(&mut self, open: usize) {
+        self.stage = if open == 0 { SetupProgress::Done } else { SetupProgress::Calling(open) };
     }
 
     fn configure_groups(&mut self, now: Now) {
@@ -219,7 +238,7 @@ impl Setup {
 
     fn create(&mut self, now: Now) {
         if self.plan.topics.is_empty() {
-            self.stage = SetupProgress::Done;
+            self.make_first_calls(now);
         } else {
             self.stage = SetupProgress::Creating;
             let fitting =

@@ -208,6 +208,7 @@ fn setup_waits_for_brokers_then_creates_topics_and_waits_for_leaders() {
         brokers: 3,
         topics: vec![topic],
         group_configs: SortedMap::new(),
+        first_calls: Vec::new(),
         config: SortedMap::new(),
     };
     let mut bench = bench(cluster, vec![Arc::new(plan)]);

@@ -154,6 +154,7 @@ fn load(
             brokers: 3,
             topics: vec![new],
             group_configs: SortedMap::new(),
+            first_calls: Vec::new(),
             config: config.clone(),
         }),
         Arc::new(produce),
@@ -199,6 +200,7 @@ fn connection_errors_are_recorded() {
         brokers: 1,
         topics: vec![],
         group_configs: SortedMap::new(),
+        first_calls: Vec::new(),
         config: SortedMap::new(),
     };
     let to = Endpoint::new("127.0.0.1", closed);
