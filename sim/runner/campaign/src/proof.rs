@@ -74,7 +74,7 @@ impl Repeater for Workers<'_, '_> {
         }
 
         let mut records = Vec::new();
-        for _ in runs {
+        for Repetition { seed, edit, .. } in runs {
             let Some(answer) = pool.answer_unless(stop).unwrap_or_else(|error| {
                 self.failure = Some(error);
                 None
@@ -83,6 +83,8 @@ impl Repeater for Workers<'_, '_> {
                 return None;
             };
 
+            let events = answer.as_ref().map_or(0, |run| run.record.events);
+            tracing::debug!("rerun with seed {seed} took {events} events: {}", serde_json::json!(edit));
             records.push(answer.ok().map(|run| run.record));
             self.made += 1;
             progress(ProofProgress::Made(self.made));

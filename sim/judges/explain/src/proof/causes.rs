@@ -45,6 +45,8 @@ pub(super) struct Tested {
     pub(super) screening: Option<Screening>,
     /// True if it went through the test against luck, whatever came of it.
     pub(super) was_doubted: bool,
+    /// True if it failed that test in light runs, and had none at full size.
+    pub(super) failed_lightly: bool,
 }
 
 /// One proved cause, or several that are each enough.
@@ -98,7 +100,14 @@ impl<'a> Investigation<'a> {
         let tested = suspects.into_iter().map(|suspect| {
             let is_late =
                 suspect.kind.is_event() && began_ns.is_some_and(|began| suspect.at_ns > Some(began));
-            Tested { suspect, is_late, was_screened: false, screening: None, was_doubted: false }
+            Tested {
+                suspect,
+                is_late,
+                was_screened: false,
+                screening: None,
+                was_doubted: false,
+                failed_lightly: false,
+            }
         });
         let mut tested = Vec::from_iter(tested);
         tested.stable_sort_by_key(|it| (it.suspect.standing, !it.suspect.kind.is_event()));
@@ -217,6 +226,7 @@ impl<'a> Investigation<'a> {
                     was_screened: true,
                     screening,
                     was_doubted: false,
+                    failed_lightly: false,
                 });
             }
             self.confirm_each(lab, Standing::Read)?;
@@ -336,7 +346,12 @@ impl<'a> Investigation<'a> {
         let is_trigger = is_event && (is_linked || is_plausible && self.is_near(suspects[0]));
 
         let change = &finding.change.edit;
+        let may_fail_lightly = self.harm.trusts_light_runs && self.screens_lightly && !is_trigger;
         let by_seeds = match self.test_lightly(lab, change)? {
+            Answer::Failed if may_fail_lightly => {
+                finding.suspects.iter().for_each(|index| self.tested[*index].failed_lightly = true);
+                Answer::Failed
+            }
             Answer::Passed(confirmation) => Answer::Passed(Confirmation { is_light: true, ..confirmation }),
             _ if self.has_other_seeds => self.test(lab, Family::Seeds, change)?,
             _ => Answer::TooRare,

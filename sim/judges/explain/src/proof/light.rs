@@ -3,7 +3,8 @@
 //!
 //! A run costs what its records cost, and most harms need only a few. One that never recovers also idles for minutes.
 //! So the runs with other seeds are light ones. Each cause and fix is still tried at full size, in the run's own
-//! seed, and a change that passed there but fails in light runs is tested again at full size.
+//! seed, and a change that passed there but fails in light runs is tested again at full size. A short answer does
+//! that only if it has found no setting to blame.
 
 use std::rc::Rc;
 

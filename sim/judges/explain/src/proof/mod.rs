@@ -110,7 +110,8 @@ pub struct ProofScope {
 pub enum FixesWanted {
     /// Only causes matter.
     None,
-    /// The one that [`FixesWanted::Several`] would list first.
+    /// The one that [`FixesWanted::Several`] would list first. This is for a short answer, which also lets a light run dismiss
+    /// any suspect.
     Best,
     /// Up to three.
     Several,
@@ -153,6 +154,7 @@ impl ChainProver<'_> {
     fn prove_chain(&mut self, why: &mut Explanation, index: usize) {
         let chain = why.chains[index].clone();
         let Some(harm) = Harm::of(&chain, self.record).filter(|_| !chain.harm.is_empty()) else { return };
+        let harm = harm.trusting_light_runs(self.scope.fixes == FixesWanted::Best);
         let seeks_fixes = self.scope.fixes != FixesWanted::None && index == 0;
         let suspects = sources::suspects(self.scenario, self.record, &why.faults, &chain, &harm);
 

@@ -1,8 +1,8 @@
 //! Takes each suspect away in the run's own draw, to find the few that are worth a test against luck.
 //!
 //! Most suspects change nothing. The report names events and linked suspects even then, so those are tried at full
-//! size. The others are tried in a [light](super::light) run first, if there is one. But a setting may act only on
-//! many records, so if nothing else explains or fixes the harm, they are all tried again at full size.
+//! size. The others are tried in a [light](super::light) run first, if there is one, and for a short answer all are. But a
+//! setting may act only on many records, so if nothing else explains or fixes the harm, they are all tried again at full size.
 //!
 //! Making several changes in one run would save little: together they mostly shift the harm, and then each needs its
 //! own run after all.
@@ -10,7 +10,7 @@
 use trial_run_record::{CutShort, RunEdit, RunRecord};
 
 use super::causes::{Investigation, Tested};
-use super::harm::Relief;
+use super::harm::{Harm, Relief};
 use super::lab::{Draw, Lab, Outcome};
 use super::light::LightRun;
 use super::suspect::{Change, Standing, Suspect};
@@ -63,8 +63,12 @@ impl Investigation<'_> {
         if !std::mem::take(&mut self.screens_lightly) {
             return;
         }
-        for tested in self.tested.iter_mut().filter(|it| !is_reported(&it.suspect) && !it.was_doubted) {
-            tested.was_screened = false;
+        for tested in &mut self.tested {
+            if std::mem::take(&mut tested.failed_lightly) {
+                tested.was_doubted = false;
+            } else if may_be_dismissed(self.harm, &tested.suspect) && !tested.was_doubted {
+                tested.was_screened = false;
+            }
         }
     }
 
@@ -96,11 +100,12 @@ impl Investigation<'_> {
         if let Some(LightRun { lightening, baseline, .. }) =
             self.light.as_ref().filter(|_| self.screens_lightly)
         {
-            let mut unreported = changes.clone();
-            unreported.retain(|(index, change)| {
-                !is_reported(&self.tested[*index].suspect) && !lightening.collides_with(&change.edit)
+            let mut lightly = changes.clone();
+            lightly.retain(|(index, change)| {
+                may_be_dismissed(self.harm, &self.tested[*index].suspect)
+                    && !lightening.collides_with(&change.edit)
             });
-            screenings = self.try_changes(lab, &unreported, &lightening.edit.and(&self.base), baseline)?;
+            screenings = self.try_changes(lab, &lightly, &lightening.edit.and(&self.base), baseline)?;
             screenings.retain(|(_, screening)| screening.effect == Relief::Stays);
             changes.retain(|(index, _)| screenings.iter().all(|(dismissed, _)| dismissed != index));
         }
@@ -127,7 +132,8 @@ impl Investigation<'_> {
     }
 }
 
-/// Returns true if the report says so when the suspect changes nothing.
-fn is_reported(suspect: &Suspect) -> bool {
-    suspect.kind.is_event() || suspect.standing == Standing::Linked
+/// Returns true if a light run is enough to dismiss a suspect. A full report says of some that they changed nothing.
+fn may_be_dismissed(harm: &Harm<'_>, suspect: &Suspect) -> bool {
+    let is_reported = suspect.kind.is_event() || suspect.standing == Standing::Linked;
+    harm.trusts_light_runs || !is_reported
 }

@@ -22,6 +22,8 @@ pub(super) use waits::Waiters;
 
 /// A harm is all but gone if it has shrunk to this part.
 const TRACE_SHARE: u64 = 10;
+/// The fewest harmed records with which a light run can stand for a count.
+const LIGHT_COUNT_MIN: u64 = 10;
 
 /// The harm of one chain.
 #[derive(Clone)]
@@ -40,6 +42,8 @@ pub(super) struct Harm<'a> {
     is_local: bool,
     /// True if it is measured in [light](super::light) runs.
     is_light: bool,
+    /// True if those may dismiss any suspect, and stand for a mere count of records.
+    pub(super) trusts_light_runs: bool,
 }
 
 /// The effect of a change on a harm.
@@ -72,8 +76,13 @@ impl<'a> Harm<'a> {
             began_ns: chain.began_ns.unwrap_or(0),
             is_local: true,
             is_light: false,
+            trusts_light_runs: false,
         };
         (harm.size(original) > 0).then_some(harm)
+    }
+
+    pub(super) fn trusting_light_runs(self, trusts_light_runs: bool) -> Harm<'a> {
+        Harm { trusts_light_runs, ..self }
     }
 
     /// Returns the same harm, wherever in a run it comes.
@@ -101,9 +110,10 @@ impl<'a> Harm<'a> {
         )
     }
 
-    /// Returns the same harm as it shows in runs with fewer records. A mere count or a lag cannot be compared there.
+    /// Returns the same harm as it shows in runs with fewer records. A lag cannot be compared there, and a mere count only roughly.
     pub(super) fn in_light_runs(&self) -> Option<Harm<'a>> {
-        let is_comparable = (self.is_verdict() || self.is_wait()) && self.lag(self.original).is_none();
+        let is_comparable = (self.is_verdict() || self.is_wait() || self.trusts_light_runs)
+            && self.lag(self.original).is_none();
         is_comparable.then(|| Harm { is_light: true, ..self.clone() })
     }
 
@@ -270,6 +280,10 @@ impl<'a> Harm<'a> {
         // After a short wait, records may be unread that are not lost.
         if self.is_light && self.is_loss() && lost(run) == 0 {
             return false;
+        }
+
+        if self.is_light && !self.is_verdict() && !self.is_wait() {
+            return self.size(run) >= LIGHT_COUNT_MIN;
         }
 
         let share = if self.is_wait() { 2 } else { TRACE_SHARE };

@@ -435,3 +435,39 @@ fn fixes() {
     table.prove("the same under a light load", MadeUp::heavy(|run| is_weak(run) || is_moved(run)));
     table.check("fixes");
 }
+
+#[test]
+fn a_short_answer_names_the_same_in_fewer_full_runs() {
+    let answer = |mut system: MadeUp<'_>, fixes| {
+        system.scope.fixes = fixes;
+        let why = system.prove();
+        let causes = why.chains[0].proof.iter().flat_map(|proof| &proof.causes);
+        let causes = Vec::from_iter(
+            causes.inspect(|it| assert!(system.made.iter().any(|run| run.edit == it.undone_by))),
+        );
+        let named =
+            (Vec::from_iter(causes.iter().map(|it| it.name.clone())), text(&why.fixes.unwrap()[0].edit));
+        (named, system.made.iter().filter(|run| !is_light(run)).count())
+    };
+    let both = |system: fn() -> MadeUp<'static>| {
+        [FixesWanted::Best, FixesWanted::Several].map(|fixes| answer(system(), fixes))
+    };
+    fn counted(is_lost: fn(&Repetition) -> bool) -> MadeUp<'static> {
+        MadeUp::losing(is_lost).with(|it| it.scenario = SCENARIO.replace("10/s", "1000/s"))
+    }
+
+    // Without fault 1 the loss stays, and without lingering it goes only in the run's own seed.
+    let [short, full] =
+        both(|| counted(|run| has(run, 2) && is_weak(run) && (lingers(run) || run.seed != 1)));
+    assert_eq!(short.0, full.0);
+    assert!(short.1 <= 5 && full.1 >= 15, "{short:?} {full:?}");
+
+    // The light runs mislead about the only setting: in the run's own seed, or in the others.
+    for [short, full] in [
+        both(|| counted(|run| is_weak(run) || is_light(run))),
+        both(|| counted(|run| is_weak(run) || (is_light(run) && run.seed != 1))),
+    ] {
+        assert_eq!(short.0, full.0);
+        assert_eq!(short.0.1, "acks=all");
+    }
+}
