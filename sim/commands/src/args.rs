@@ -223,7 +223,7 @@ impl Arguments {
     /// Parses the process's arguments.
     pub fn from_command_line() -> Result<Arguments, clap::Error> {
         let mut trial = help::grouped(ignoring_case(Arguments::command()));
-        trial = help::with_fitted_examples(trial, help::width());
+        trial = help::with_fitted_examples(trial, help::width(), &Vec::from_iter(std::env::args_os()));
         // With clap's own `hide_short_help`, every `--help` would take three lines per flag.
         if std::env::args_os().take_while(|word| word != "--" && word != "--help").any(|word| word == "-h") {
             trial = help::brief(trial);

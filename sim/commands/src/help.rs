@@ -1,5 +1,7 @@
 //! Arranges the help: the commands in groups, only the main flags in `-h`, and examples that fit the screen.
 
+use std::ffi::OsString;
+
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, Command};
 use trial_reports::layout::wrap;
@@ -157,11 +159,15 @@ pub fn width() -> usize {
 }
 
 /// Wraps the descriptions of all examples within their column. clap would continue them below the commands.
-pub fn with_fitted_examples(mut command: Command, width: usize) -> Command {
+/// That would take a tenth of a start, so it leaves out the commands that are not among the `words`.
+pub fn with_fitted_examples(mut command: Command, width: usize, words: &[OsString]) -> Command {
     if let Some(help) = command.get_after_help().map(ToString::to_string) {
         command = command.after_help(Vec::from_iter(help.lines().map(|line| fitted(line, width))).join("\n"));
     }
-    command.mut_subcommands(|inner| with_fitted_examples(inner, width))
+    command.mut_subcommands(|inner| {
+        let is_named = words.iter().any(|word| word == inner.get_name());
+        if is_named { with_fitted_examples(inner, width, words) } else { inner }
+    })
 }
 
 /// Fits a line of the form `  COMMAND  DESCRIPTION`, and leaves any other alone.
