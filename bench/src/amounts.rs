@@ -1,11 +1,14 @@
 //! Parses rates, sizes and durations given on the command line or in a list of topics.
 
 use trial_node::Span;
+use trial_scenarios::corpus::SizeMix;
 use trial_text::quantity::{parse_bandwidth, parse_bytes, parse_rate, parse_span};
-use trial_workloads::Rate;
+use trial_workloads::{Rate, ValueSize};
 
 const RATE: &str = "a rate such as 50000/s, 200k/s, 1.5M/s or 3000/min";
 const SIZE: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";
+const SIZES: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024), a range such as \
+    100B..10kB, or a mix such as 100B:9,10kB:1";
 const SPAN: &str = "a duration such as 250ms, 30s, 1m30s or 2h";
 
 /// The highest rate of a load. Producers keep no faster timetable.
@@ -56,6 +59,32 @@ fn any_rate(text: &str) -> Result<u128, String> {
 /// A message that shows the accepted format.
 pub fn size(text: &str) -> Result<u64, String> {
     parse_bytes(text).map_err(|_| wrong(text, SIZE))
+}
+
+/// Parses one size, a range, or several of those with their weights: `100B:6,1kB..10kB:1`.
+///
+/// # Errors
+/// A message that shows the accepted format.
+pub fn sizes(text: &str) -> Result<SizeMix, String> {
+    // A comma may also stand within one number, and there `1,000` must not become two sizes.
+    let parts = if text.contains(':') { text.split([',', ';']).collect() } else { vec![text] };
+
+    let mut ranges = Vec::new();
+    for part in parts.iter().filter(|part| parts.len() == 1 || !part.trim().is_empty()) {
+        let (range, weight) = match part.split_once(':') {
+            Some((range, weight)) => (range, weight.trim().trim_end_matches('%').trim().parse().ok()),
+            None => (*part, (parts.len() == 1).then_some(1)),
+        };
+        let weight =
+            weight.ok_or_else(|| wrong(part, "a size with a whole number as its weight, such as 1kB:30"))?;
+        // A size past the limit is refused where that limit is known.
+        let one = size(range).map(|bytes| u32::try_from(bytes).unwrap_or(u32::MAX));
+        let one = one.map(|bytes| ValueSize { min: bytes, max: bytes });
+        let range =
+            one.or_else(|_| ValueSize::try_from(range.trim().to_owned()).map_err(|_| wrong(range, SIZES)))?;
+        ranges.push((range, weight));
+    }
+    SizeMix::new(ranges)
 }
 
 /// Parses a duration, which must not be zero. A bare number means seconds.
@@ -184,6 +213,21 @@ mod tests {
             assert_eq!(size(text), Ok(bytes), "{text}");
         }
         assert_eq!(size("1 stone").unwrap_err(), format!("\"1 stone\" is not {SIZE}"));
+    }
+
+    #[test]
+    fn parses_ranges_and_mixes_of_sizes() {
+        let mix = |ranges: &[(u32, u32, u32)]| {
+            SizeMix::new(ranges.iter().map(|&(min, max, weight)| (ValueSize { min, max }, weight)).collect())
+        };
+        assert_eq!(sizes("1KiB"), mix(&[(1_024, 1_024, 1)]));
+        assert_eq!(sizes("1-10kB"), mix(&[(1_000, 10_000, 1)]));
+        for text in ["100:90,1kB..2kB:10", " 100 B : 90 %; 1kb - 2kb: 10%,"] {
+            assert_eq!(sizes(text), mix(&[(100, 100, 90), (1_000, 2_000, 10)]), "{text}");
+        }
+        for text in ["", "100,200", "100:1,200", "100:0", "100:0.5", "9..1", "big:1"] {
+            assert!(sizes(text).is_err(), "{text}");
+        }
     }
 
     #[test]

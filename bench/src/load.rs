@@ -26,6 +26,8 @@ pub struct Load {
     pub keys: Keys,
     /// Source of record values.
     pub values: Corpus,
+    /// The names and values of each record's headers.
+    pub headers: Vec<(String, String)>,
     /// Producer configs.
     pub producer: Properties,
     /// Duration of each transaction; `None` if producers are not transactional.
@@ -84,14 +86,8 @@ impl Load {
 
     /// The mean size of a value.
     pub fn mean_value_bytes(&self) -> u64 {
-        self.stands_for.map_or_else(|| mean_bytes(&self.values), |real| real.value_bytes)
+        self.stands_for.map_or_else(|| self.values.mean_bytes(), |real| real.value_bytes)
     }
-}
-
-/// The mean size of the values.
-pub fn mean_bytes(values: &Corpus) -> u64 {
-    let count = values.len() as u64;
-    (0..count).map(|n| values.value(n).len() as u64).sum::<u64>() / count.max(1)
 }
 
 /// A topic of a load.

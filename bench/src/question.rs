@@ -240,6 +240,12 @@ fn highest_rate(
     p99: Option<Span>,
     progress: &mut dyn ProgressListener,
 ) -> Result<HighestRate, SessionError> {
+    // A simulation costs what its records cost, so it does not wait for the consumers under a full load.
+    let is_simulated = progress.cpu_ns().is_none();
+    if is_simulated && session.loads().iter().any(|load| !load.groups.is_empty()) {
+        settle(session, &base_stage, progress)?;
+    }
+
     let unthrottled = session.run(&HighestRate::unthrottled(&base_stage), progress)?;
     let mut was_over_quota = is_over_quota(&unthrottled);
     let mut search = HighestRate::new(base_stage, p99, unthrottled);

@@ -79,6 +79,7 @@ pub fn loads(
             values: of_topic.corpus.clone(),
             producer: properties(&produce.config),
             transaction: None,
+            headers: Vec::new(),
             stands_for: None,
             groups,
         });

@@ -82,10 +82,15 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
 
         let topics = load.topics.len() as u32;
         let consumers: u32 = load.groups.iter().map(|group| group.consumers).sum();
-        let clients = SortedMap::from([
+        let mut clients = SortedMap::from([
             ("producers".to_owned(), (load.producers * topics).to_string()),
             ("consumers".to_owned(), (consumers * topics).to_string()),
         ]);
+        if !load.headers.is_empty() {
+            // A header's value may be a token.
+            let header = |(name, value): &(String, String)| format!("{name} ({} B)", value.len());
+            clients.insert("headers".to_owned(), Vec::from_iter(load.headers.iter().map(header)).join(", "));
+        }
         add(&mut settings, &named("load", load), &clients, &[]);
     }
 

@@ -34,6 +34,7 @@ fn run(credits: Credits, quiet: Span) -> BenchRun {
         values: Contents::built_in(100_000).corpus,
         producer: Properties::new(),
         transaction: None,
+        headers: Vec::new(),
         stands_for: None,
         groups: Vec::new(),
     };

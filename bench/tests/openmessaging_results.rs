@@ -52,6 +52,7 @@ fn load(name: &str, seconds: u64, keeps_latencies: bool) -> LoadResult {
         failed: SortedMap::from([("REQUEST_TIMED_OUT".to_owned(), 2 * seconds)]),
         backlog: 0,
         unread: 0,
+        partitions: Vec::new(),
         produce: all(0),
         waiting: histogram(1..=10),
         groups: vec![group("billing"), group("search")],

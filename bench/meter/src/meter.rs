@@ -1,5 +1,6 @@
 //! Aggregates client measurements into throughput and latency figures during a run.
 
+mod partitions;
 mod parts;
 #[cfg(test)]
 mod tests;
@@ -10,12 +11,16 @@ use std::ops::ControlFlow;
 
 use trial_node::{Effect, HaltReason, Input, Intended, Measure, Span, Time, TopicPartition};
 use trial_observer::Member;
-use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
+use trial_reports::{
+    BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, PartitionFigures, Throttled,
+};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 use trial_workloads::ConsumerView;
 use trial_world::pushback::{Pushback, Throttles};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
+
+use partitions::add_latencies;
 
 pub use parts::PartitionOffsets;
 
@@ -80,6 +85,7 @@ pub struct Meter {
 #[derive(Clone, Debug)]
 struct MeteredLoad {
     name: String,
+    topics: Vec<TopicName>,
     groups: Vec<String>,
     /// Indexed by topic, then partition.
     partitions: Vec<Vec<Partition>>,
@@ -138,6 +144,9 @@ struct Partition {
     start: Option<i64>,
     /// End offset of the acknowledged records.
     end: i64,
+    leader: Option<i32>,
+    /// Since the measurement began. The lag is filled in at its end.
+    figures: PartitionFigures,
 }
 
 impl Meter {
@@ -149,6 +158,7 @@ impl Meter {
         }
         let loads = loads.iter().map(|load| MeteredLoad {
             name: load.name.clone(),
+            topics: load.topics.clone(),
             groups: load.groups.clone(),
             partitions: load.topics.iter().map(|_| Vec::new()).collect(),
             total: Totals::new(load.groups.len()),
@@ -219,6 +229,7 @@ impl Meter {
         self.measuring = true;
         for load in self.loads.iter_mut().filter(|load| !load.total.is_empty()) {
             load.total = Totals::new(load.groups.len());
+            load.clear_partition_figures();
         }
     }
 
@@ -282,6 +293,8 @@ impl Meter {
         self.measuring = false;
         let result = |(load, status): (&mut MeteredLoad, &LoadStatus)| {
             let total = std::mem::replace(&mut load.total, Totals::new(load.groups.len()));
+            let partitions = load.partition_results(status);
+            load.clear_partition_figures();
             let groups = load.groups.iter().zip(total.groups).zip(&status.lags);
 
             LoadResult {
@@ -305,6 +318,7 @@ impl Meter {
                         end_to_end: group.end_to_end,
                     })
                     .collect(),
+                partitions,
                 series: Vec::new(),
             }
         };
@@ -425,6 +439,11 @@ impl Meter {
                     total.batch_bytes += size;
                     record(&mut total.produce, at, intended, finest_part);
                     record(&mut total.waiting, *sent, intended, finest_part);
+
+                    let figures = &mut load.partitions[topic][tp.partition as usize].figures;
+                    let batch = Intended { records: records as u32, first: *sent, last: *sent };
+                    add_latencies(&mut figures.produce, at, intended);
+                    add_latencies(&mut figures.answer, at, &[batch]);
                 }
 
                 if base_offset.0 < 0 || load.groups.is_empty() {
@@ -445,7 +464,7 @@ impl Meter {
                     partition.acked.insert(base_offset.0, intended.clone());
                 }
                 for (group, read_at) in early {
-                    load.read(group, read_at, intended, measuring);
+                    load.read(group, (topic, tp), read_at, intended, measuring);
                 }
             }
             Measure::Failed { producer, intended, error, .. } => self.fail(*producer, error, count(intended)),
@@ -468,7 +487,7 @@ impl Meter {
                 let intended = partition.acked.get(&base_offset.0).cloned();
                 partition.forget_read_batches(group);
                 match intended {
-                    Some(intended) => load.read(group, at, &intended, measuring),
+                    Some(intended) => load.read(group, (topic, tp), at, &intended, measuring),
                     None => partition.early.entry(base_offset.0).or_default().push((group, at)),
                 }
             }
@@ -518,13 +537,25 @@ impl MeteredLoad {
         &mut partitions[index]
     }
 
-    fn read(&mut self, group: usize, at: Time, intended: &[Intended], measuring: bool) {
+    fn read(
+        &mut self,
+        group: usize,
+        (topic, tp): (usize, &TopicPartition),
+        at: Time,
+        intended: &[Intended],
+        measuring: bool,
+    ) {
         let finest_part = self.finest_part();
         if self.times_intervals {
             record(self.latest.end_to_end.get_or_insert_default(), at, intended, finest_part);
         }
         if measuring {
             record(&mut self.total.groups[group].end_to_end, at, intended, finest_part);
+            add_latencies(
+                &mut self.partitions[topic][tp.partition as usize].figures.end_to_end,
+                at,
+                intended,
+            );
         }
     }
 }
@@ -600,6 +631,7 @@ impl Observer<Member> for Meter {
     }
 
     fn deliver(&mut self, delivery: Delivery<'_, Member>) {
+        self.note_leaders(delivery.input);
         if is_unstored_group(delivery.input) && !self.unstored_members.insert(delivery.host) {
             self.has_unstored_group = true;
         }

@@ -179,6 +179,7 @@ impl Tally {
             batch_bytes: 0,
             failed: total.failed,
             unread: 0,
+            partitions: Vec::new(),
             backlog: self.backlog(intended),
             produce: total.produce,
             waiting: total.waiting,

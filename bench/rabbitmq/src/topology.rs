@@ -215,6 +215,7 @@ mod tests {
             values: Corpus::new(vec![Bytes::from_static(b"x")]),
             producer: Properties::from([("acks".to_owned(), "all".to_owned())]),
             transaction: None,
+            headers: Vec::new(),
             stands_for: None,
             groups: groups.iter().enumerate().map(group).collect(),
         }

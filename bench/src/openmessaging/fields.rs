@@ -20,6 +20,8 @@ pub(super) struct Value {
     text: Result<String, &'static str>,
     /// True for a literal block, whose lines match the file's lines after [`Value::line`].
     pub is_literal: bool,
+    /// The keys and texts of a mapping. What is no scalar is empty.
+    entries: Vec<(String, String)>,
 }
 
 /// The fields of one file.
@@ -69,7 +71,12 @@ impl<'a> Fields<'a> {
                 // An empty field counts as absent, but its name is still checked.
                 YamlValue::Nothing => (Err(""), false),
             };
-            given.push((key.to_owned(), Value { line: value.line, text, is_literal }));
+            let entry = |(key, value): (&str, &Yaml)| match &value.content {
+                YamlValue::Scalar { text, .. } => (key.to_owned(), text.to_string()),
+                _ => (key.to_owned(), String::new()),
+            };
+            let entries = value.fields().map(entry).collect();
+            given.push((key.to_owned(), Value { line: value.line, text, is_literal, entries }));
         }
         Ok(Fields { file, given })
     }
@@ -95,6 +102,15 @@ impl<'a> Fields<'a> {
                 }
                 Err(kind) => Err(self.wrong(name, format!("expected one value; found {kind}"))),
             },
+        }
+    }
+
+    /// Returns the entries of the mapping `name`; none if it is absent. `example` is one such entry.
+    pub fn entries(&self, name: &str, example: &str) -> Result<&[(String, String)], OpenmessagingError> {
+        match self.given.iter().find(|(given, _)| given == name) {
+            None => Ok(&[]),
+            Some((_, Value { text: Err("" | "a mapping"), entries, .. })) => Ok(entries),
+            Some(_) => Err(self.wrong(name, format!("expected indented lines such as {example}"))),
         }
     }
 

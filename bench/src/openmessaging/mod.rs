@@ -12,6 +12,7 @@ mod configs;
 mod driver;
 mod fields;
 mod results;
+mod sizes;
 mod workload;
 
 use std::path::{Path, PathBuf};

@@ -7,8 +7,8 @@ use trial_scenarios::corpus::{self, Contents};
 use trial_text::nearest;
 use trial_workloads::{Keys, Rate};
 
-use super::OpenmessagingError;
 use super::fields::{Fields, INT_MAX};
+use super::{OpenmessagingError, sizes};
 
 /// Number of distinct keys that OpenMessaging uses.
 const KEYS: u64 = 10_000;
@@ -24,12 +24,13 @@ const FLAT_OUT_BYTES: u64 = 10_000_000_000;
 const OF_OUTPUT: [&str; 2] = ["sampleRateMillis", "logIntervalMillis"];
 
 /// All fields of a workload file.
-const KNOWN: [&str; 17] = [
+const KNOWN: [&str; 18] = [
     "name",
     "topics",
     "partitionsPerTopic",
     "keyDistributor",
     "messageSize",
+    sizes::FIELD,
     "useRandomizedPayloads",
     "randomBytesRatio",
     "randomizedPayloadPoolSize",
@@ -83,8 +84,7 @@ impl Workload {
         let name = fields.text("name")?.filter(|name| !name.trim().is_empty()).unwrap_or(stem);
         let topics = fields.number("topics", (1, TOPICS_MAX), None)? as u32;
         let partitions = fields.number("partitionsPerTopic", (1, TOPICS_MAX), None)? as u32;
-        let value_bytes = fields.number("messageSize", (1, INT_MAX), None)? as u32;
-        let payload = Payload::read(fields)?;
+        let (value_bytes, payload) = Payload::read(fields)?;
         let keys = keys(fields)?;
         let producers = fields.number("producersPerTopic", (1, INT_MAX), None)? as u32;
         let subscriptions = fields.number("subscriptionsPerTopic", (0, INT_MAX), Some(0))? as u32;
@@ -106,6 +106,9 @@ impl Workload {
 
         let mut notes: Vec<String> =
             of_output.iter().map(|name| format!("{name}: Trial samples at its own interval")).collect();
+        if matches!(payload, Payload::Mixed(_)) {
+            notes.push(sizes::NOTE.to_owned());
+        }
         if backlog_bytes > 0 && drained_ppm < 1_000_000 {
             notes.push("backlogDrainRatio: Trial measures until the whole backlog is read".to_owned());
         }
@@ -143,21 +146,28 @@ impl Workload {
 enum Payload {
     Random { percent: u8, different: u32 },
     File(String),
+    Mixed(Contents),
 }
 
 impl Payload {
-    fn read(fields: &Fields<'_>) -> Result<Payload, OpenmessagingError> {
+    /// Also returns the mean size of a value.
+    fn read(fields: &Fields<'_>) -> Result<(u32, Payload), OpenmessagingError> {
         let file = fields.text("payloadFile")?;
         let is_random = fields.flag("useRandomizedPayloads")?;
         let percent = (fields.share("randomBytesRatio", 0.0)? * 100.0).round() as u8;
+        if let Some(contents) = sizes::read(fields, if is_random { percent } else { 0 })? {
+            return Ok((contents.corpus.mean_bytes() as u32, Payload::Mixed(contents)));
+        }
+
+        let bytes = fields.number("messageSize", (1, INT_MAX), None)? as u32;
         let different = fields.number("randomizedPayloadPoolSize", (0, INT_MAX), Some(0))? as u32;
         match file {
             _ if is_random && different == 0 => {
                 let what = "missing or 0; set the number of distinct payloads, e.g. 1000";
                 Err(fields.wrong("randomizedPayloadPoolSize", what))
             }
-            _ if is_random => Ok(Payload::Random { percent, different }),
-            Some(file) => Ok(Payload::File(file)),
+            _ if is_random => Ok((bytes, Payload::Random { percent, different })),
+            Some(file) => Ok((bytes, Payload::File(file))),
             None => {
                 Err(fields
                     .wrong("payloadFile", "missing; specify a file or set `useRandomizedPayloads: true`"))
@@ -175,6 +185,7 @@ impl Payload {
             Payload::Random { percent, different } => {
                 return Ok(corpus::random(value_bytes, *percent, Some(*different)));
             }
+            Payload::Mixed(contents) => return Ok(contents.clone()),
             Payload::File(named) => named,
         };
         let contents = corpus::read_whole(&payload_file(workload, named))

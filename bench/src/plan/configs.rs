@@ -1,7 +1,9 @@
 //! Asks the clients which configs they know and accept.
 
 use trial_node::{OpenError, Span, Time};
-use trial_workloads::{Corpus, DrainWorkload, Keys, Pace, Share, StreamWorkload, WorkloadConfig, topic_name};
+use trial_workloads::{
+    Corpus, DrainWorkload, Keys, Pace, Reuse, Share, StreamWorkload, WorkloadConfig, topic_name,
+};
 
 use super::BenchPlanError;
 use crate::load::{Load, Properties};
@@ -57,6 +59,7 @@ pub(super) fn stream(config: Properties, transaction: Option<Span>) -> StreamWor
         corpus: Corpus::new(vec![bytes::Bytes::from_static(b"x")]),
         config,
         transaction,
-        reuse: false,
+        headers: Vec::new(),
+        reuse: Reuse::Never,
     }
 }

@@ -14,6 +14,11 @@ pub enum BenchPlanError {
     /// The size of a value is out of range.
     #[error("--size: must be from 1 byte to 1 MB")]
     Size,
+    /// The values come from a source that has its own sizes.
+    #[error(
+        "--size: with --payload or a line of Kafka's tools, give one size; leave it out to keep the payload's own sizes"
+    )]
+    SeveralSizes,
     /// The payload cannot be read.
     #[error("--payload")]
     Payload(#[source] CorpusError),

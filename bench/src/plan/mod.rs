@@ -30,7 +30,7 @@ use configs::{check, drain, is_known, stream};
 
 pub use configs::{is_consumer_config, is_producer_config};
 pub use error::BenchPlanError;
-pub use request::{BenchRequest, LoadOverrides, VALUE_BYTES_MAX};
+pub use request::{BenchRequest, LoadOverrides, VALUE_BYTES_MAX, is_in_limits};
 pub use values::ValueStyle;
 pub use wishes::Wishes;
 
@@ -87,8 +87,9 @@ impl BenchPlan {
         named: &str,
         scenario: &Scenario,
     ) -> Result<BenchPlan, BenchPlanError> {
+        let size = request.only_size()?;
         let values = |bytes: u32| match &request.payload {
-            Some(path) => corpus::read(path, request.size.and_then(|size| u32::try_from(size).ok())),
+            Some(path) => corpus::read(path, size),
             None => Ok(Contents::built_in(bytes)),
         };
         let (mut loads, contents) = scenario::loads(scenario, values)
@@ -192,6 +193,7 @@ impl BenchPlan {
             values: described.contents.corpus.clone(),
             producer: described.producer.clone(),
             transaction,
+            headers: Vec::new(),
             stands_for: None,
             groups: groups.collect(),
         };
@@ -234,6 +236,7 @@ impl BenchPlan {
     /// [`BenchPlanError`].
     pub fn apply(&mut self, overrides: &LoadOverrides) -> Result<(), BenchPlanError> {
         for load in &mut self.loads {
+            load.headers.clone_from(&overrides.headers);
             load.producer.extend(overrides.producer.clone());
             for topic in &mut load.topics {
                 topic.replication_factor = overrides.replication_factor.unwrap_or(topic.replication_factor);

@@ -6,7 +6,7 @@ use trial_wire::Compression;
 use trial_workloads::{Corpus, Keys, Pace};
 
 use super::{BenchPlan, BenchPlanError};
-use crate::load::{Load, Properties, mean_bytes};
+use crate::load::{Load, Properties};
 use crate::question::{BenchQuestion, Variant};
 use crate::trade_off::is_of_codec;
 
@@ -60,7 +60,7 @@ impl BenchPlan {
                 return Err(BenchPlanError::ShortSample {
                     found,
                     wanted,
-                    bytes: wanted * mean_bytes(&load.values),
+                    bytes: wanted * load.values.mean_bytes(),
                 });
             }
             if !self.notes.iter().any(|note| note.what == NOTE) {
@@ -91,7 +91,7 @@ fn values_needed(load: &Load, question: &BenchQuestion) -> u64 {
     let partitions = load.topics.iter().map(|topic| topic.partitions).max().unwrap_or(1);
     let is_dealt = load.keys != Keys::None || load.producer.contains_key("partitioner.class");
     let batches = if is_dealt { partitions.min(KEYED_BATCHES_MAX) } else { 1 };
-    let value_bytes = mean_bytes(&load.values).max(1);
+    let value_bytes = load.values.mean_bytes().max(1);
     let needed = |config: ProducerConfig| {
         if value_bytes >= config.batch_size as u64 {
             return 1;

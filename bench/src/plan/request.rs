@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use trial_node::Span;
-use trial_scenarios::corpus::{self, Contents};
+use trial_scenarios::corpus::{self, Contents, SizeMix};
 use trial_workloads::{Keys, Pace, PaceStep, Rate};
 
 use super::{BenchPlanError, ValueStyle, values};
@@ -41,14 +41,14 @@ pub struct BenchRequest {
     pub ramp: Option<(Rate, Rate)>,
     /// The rate during bursts.
     pub burst: Option<Rate>,
-    /// The bytes of each value.
-    pub size: Option<u64>,
+    /// The sizes of the values.
+    pub size: Option<SizeMix>,
     /// A file or folder with values.
     pub payload: Option<PathBuf>,
     /// The percentage of random bytes in generated values.
     pub random: Option<u8>,
-    /// The number of distinct keys.
-    pub keys: Option<u64>,
+    /// The keys, if the records have any.
+    pub keys: Option<Keys>,
     /// The number of topics.
     pub topics: Option<u32>,
     /// Partitions per topic.
@@ -86,12 +86,20 @@ pub struct BenchRequest {
 pub struct LoadOverrides {
     /// Replicas per partition.
     pub replication_factor: Option<u32>,
+    /// The names and values of each record's headers.
+    pub headers: Vec<(String, String)>,
     /// Topic configs.
     pub topic: Properties,
     /// Producer configs.
     pub producer: Properties,
     /// Consumer configs.
     pub consumer: Properties,
+}
+
+/// Returns true if a benchmark can send all these sizes.
+pub fn is_in_limits(sizes: &SizeMix) -> bool {
+    let extent = sizes.extent();
+    extent.min >= 1 && extent.max <= VALUE_BYTES_MAX
 }
 
 impl BenchRequest {
@@ -106,22 +114,29 @@ impl BenchRequest {
     /// # Errors
     /// [`BenchPlanError`].
     pub fn contents(&self) -> Result<Contents, BenchPlanError> {
-        let size = match self.size {
-            None => None,
-            Some(size) => {
-                let size = u32::try_from(size).ok().filter(|size| (1..=VALUE_BYTES_MAX).contains(size));
-                Some(size.ok_or(BenchPlanError::Size)?)
-            }
-        };
+        if self.size.as_ref().is_some_and(|mix| !is_in_limits(mix)) {
+            return Err(BenchPlanError::Size);
+        }
+        let is_made_up = self.payload.is_none() && matches!(self.values, ValueStyle::Usual);
+        if let Some(mix) = self.size.as_ref().filter(|mix| is_made_up && mix.only_size().is_none()) {
+            return Ok(self.random.map_or_else(|| mix.of_text(), |percent| mix.of_random(percent)));
+        }
+
+        let size = self.only_size()?;
         Ok(match (&self.payload, self.random, &self.values) {
             (_, _, ValueStyle::Read(contents)) => contents.clone(),
             (Some(path), _, ValueStyle::Delimited(delimiter)) => values::delimited(path, delimiter)?,
             (Some(path), ..) => corpus::read(path, size).map_err(BenchPlanError::Payload)?,
             (None, Some(percent), _) => corpus::random(size.unwrap_or(VALUE_BYTES), percent, None),
-            (None, None, ValueStyle::Letters) => values::letters(size.unwrap_or(VALUE_BYTES)),
+            (None, None, ValueStyle::Letters(seed)) => values::letters(size.unwrap_or(VALUE_BYTES), *seed),
             (None, None, ValueStyle::Counter) => values::counter(),
             (None, None, _) => Contents::built_in(size.unwrap_or(VALUE_BYTES)),
         })
+    }
+
+    /// Returns the size of all values, for a source that cannot follow a distribution.
+    pub(super) fn only_size(&self) -> Result<Option<u32>, BenchPlanError> {
+        self.size.as_ref().map(|mix| mix.only_size().ok_or(BenchPlanError::SeveralSizes)).transpose()
     }
 
     pub(super) fn topic_config(&self) -> Properties {
@@ -168,10 +183,11 @@ impl BenchRequest {
             topics: topics.collect(),
             producers: if fills { clients } else { self.producers.unwrap_or(clients) },
             pace: self.pace(),
-            keys: self.keys.map_or(Keys::None, Keys::Uniform),
+            keys: self.keys.unwrap_or(Keys::None),
             values: contents.corpus.clone(),
             producer: Properties::new(),
             transaction: self.transactions,
+            headers: Vec::new(),
             stands_for: None,
             groups: if consumers == 0 { Vec::new() } else { (0..groups).map(group).collect() },
         }

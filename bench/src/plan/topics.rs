@@ -163,6 +163,7 @@ fn loads(request: &BenchRequest, blend: &Blend<'_>, scale: f64) -> Vec<Load> {
             producer: producer.clone(),
             transaction: None,
             groups: vec![group; groups as usize],
+            headers: Vec::new(),
             stands_for: None,
         }
     };

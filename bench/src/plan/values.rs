@@ -21,8 +21,8 @@ pub enum ValueStyle {
     /// As the flags say.
     #[default]
     Usual,
-    /// Random capital letters, in place of made-up orders.
-    Letters,
+    /// Random capital letters, from this seed, in place of made-up orders.
+    Letters(u64),
     /// Each record's number, in digits.
     Counter,
     /// The parts of the payload between these delimiters.
@@ -37,8 +37,8 @@ impl std::fmt::Debug for ValueStyle {
     }
 }
 
-pub(super) fn letters(value_bytes: u32) -> Contents {
-    let mut rng = Rng::named(0, "letters");
+pub(super) fn letters(value_bytes: u32, seed: u64) -> Contents {
+    let mut rng = Rng::named(seed, "letters");
     let mut value = || Bytes::from_iter((0..value_bytes).map(|_| b'A' + rng.below(26) as u8));
     let values = (0..(LETTERS_BYTES / value_bytes).min(VALUES_MAX)).map(|_| value()).collect();
     Contents {

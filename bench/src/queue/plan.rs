@@ -168,6 +168,7 @@ fn load(work: &Work, like: &Load, name: &str, partitions: u32) -> Load {
         // RabbitMQ's publisher does not wait for more jobs either.
         producer: properties([("linger.ms", "0")]),
         transaction: None,
+        headers: Vec::new(),
         stands_for: None,
         groups: vec![Group { id: Some(name.clone()), consumers: work.workers, config, ..Group::default() }],
         name,

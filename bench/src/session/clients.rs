@@ -8,7 +8,9 @@ use trial_node::{Behavior, KafkaFault, RunMark, Span, Time};
 use trial_reports::{BenchRun, RunState};
 use trial_runner::{Member, MemberConfig};
 use trial_wire::StrBytes;
-use trial_workloads::{ClientConfig, DrainWorkload, Share, StreamWorkload, WorkloadConfig, topic_name};
+use trial_workloads::{
+    ClientConfig, DrainWorkload, Reuse, Share, StreamWorkload, WorkloadConfig, topic_name,
+};
 use trial_world::{Engine, HostId, HostSpec, MachineProfile};
 
 use super::ending::{self, Readers};
@@ -78,6 +80,10 @@ impl<E: Engine<Member>> BenchSession<E> {
 
     pub(super) fn produce(&mut self, stage: &BenchStage) {
         let start_at = self.engine.now();
+        // A simulated client's CPU time comes from the model, so it gains nothing by departing from Kafka's batches.
+        let fullest = if E::abilities().models_costs { Reuse::LikeKafka } else { Reuse::Most };
+        let reuse = if stage.reuse { fullest } else { Reuse::Never };
+
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
             let of = load.all_producers();
@@ -104,7 +110,8 @@ impl<E: Engine<Member>> BenchSession<E> {
                     corpus: miniature.map_or_else(|| load.values.clone(), |of| of.values(&stage.producer)),
                     config,
                     transaction: load.transaction,
-                    reuse: stage.reuse,
+                    headers: load.headers.clone(),
+                    reuse,
                 });
                 let host = self.start("producer", profile.unwrap_or_default(), workload);
                 self.producers.push(Client { host, load: index });

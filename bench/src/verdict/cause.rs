@@ -2,7 +2,7 @@
 
 use trial_reports::layout::{capitalized, sentences};
 use trial_reports::{
-    BenchRecord, BenchRun, Histogram, LoadResult, Reservation, ReservationKind, RunState, TargetKind,
+    BenchRecord, BenchRun, Histogram, LoadResult, Pauses, Reservation, ReservationKind, RunState, TargetKind,
 };
 use trial_text::format::precise_span;
 use trial_world::Resource;
@@ -15,6 +15,12 @@ const MS: u64 = 1_000_000;
 const SLOW_NS: u64 = 50 * MS;
 /// A p99 of this many times the usual one is a spike.
 const SPIKE_FACTOR: u64 = 4;
+/// Pauses of one part in this many of a measurement can cost a run its rate.
+const PAUSED_PART: u64 = 100;
+/// A leader that answers this many times as slowly as all others stands out.
+const SLOW_LEADER_FACTOR: u64 = 3;
+/// It must also be slower by this much, since shorter times are within the jitter of a busy machine.
+const SLOW_LEADER_NS: u64 = 10 * MS;
 /// A resource that is less busy is not worth naming.
 const HALF_PERMILLE: u64 = 500;
 
@@ -54,7 +60,7 @@ pub(super) fn of(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
     if tail(&load.produce) >= SLOW_NS {
         return Some(of_slowness(record, run));
     }
-    if let Some(cause) = late_reads(load).or_else(|| saturated(record, run)) {
+    if let Some(cause) = paused(record, run).or_else(|| late_reads(load)).or_else(|| saturated(record, run)) {
         return Some(cause);
     }
 
@@ -114,7 +120,7 @@ fn unarrived(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
 
 /// Names what limits a run's throughput, or says that this was not measured.
 pub(super) fn limit(record: &BenchRecord, run: &BenchRun) -> Cause {
-    if let Some(cause) = saturated(record, run) {
+    if let Some(cause) = saturated(record, run).or_else(|| paused(record, run)).or_else(|| slow_leader(run)) {
         return cause;
     }
     if let Some(cause) = run.probe.and_then(|probe| super::real_limit::of(run, probe)) {
@@ -188,6 +194,52 @@ fn load_generator(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
     Some(Cause { told: vec![note.clone()], ..Cause::new(capitalized(&note.what), Some(fix)) })
 }
 
+/// Returns the load generator's pauses, if they are long enough to explain the run's latency, or that it fell short.
+pub(super) fn telling_pauses(run: &BenchRun) -> Option<Pauses> {
+    let pauses = run.pauses?;
+    let is_telling = if run.state == RunState::Overloaded {
+        // They explain no more than twice their share of the records.
+        let offered = run.offered_per_s().unwrap_or(0.0) * run.measured_ns as f64 / 1e9;
+        let missing =
+            1.0 - run.loads.iter().map(|load| load.acked_records as f64).sum::<f64>() / offered.max(1.0);
+        pauses.total_ns >= run.measured_ns / PAUSED_PART
+            && 2.0 * pauses.total_ns as f64 >= missing * run.measured_ns as f64
+    } else {
+        let groups = run.loads.iter().flat_map(|load| &load.groups).map(|group| &group.end_to_end);
+        let tail_ns = run.loads.iter().map(|load| &load.produce).chain(groups).map(tail).max()?;
+        tail_ns >= SLOW_NS && pauses.longest_ns >= tail_ns / 2
+    };
+    is_telling.then_some(pauses)
+}
+
+fn paused(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
+    let why = telling_pauses(run)?.to_string();
+    let told =
+        record.notes.iter().filter(|note| note.kind == ReservationKind::PausedClient).cloned().collect();
+    Some(Cause { told, ..Cause::new(why, ReservationKind::PausedClient.advice()) })
+}
+
+/// Names the one broker whose partitions answer much more slowly than those of the others.
+fn slow_leader(run: &BenchRun) -> Option<Cause> {
+    let leaders = slowest(run)?.leaders();
+    let means = || leaders.iter().filter_map(|(id, figures)| Some((figures.answer.mean_ns()?, *id)));
+    let (slow_ns, broker) = means().max()?;
+    let (others_ns, _) = means().filter(|(_, id)| *id != broker).max()?;
+    if slow_ns < (SLOW_LEADER_FACTOR * others_ns).max(others_ns + SLOW_LEADER_NS) {
+        return None;
+    }
+
+    let [slow, others] = [slow_ns, others_ns].map(precise_span);
+    let why = format!(
+        "The partitions that broker {broker} leads are slow: a batch is acknowledged {slow} after it is sent on average, and \
+         within {others} on any other broker."
+    );
+    Some(Cause::new(
+        why,
+        Some(&format!("Look at broker {broker}: its load, the network to it, and its followers.")),
+    ))
+}
+
 /// Returns true if more records wait for consumers than for the brokers.
 pub(super) fn are_consumers_behind(run: &BenchRun) -> bool {
     run.loads.iter().any(|load| load.groups.iter().any(|group| group.lag > load.backlog))
@@ -212,7 +264,10 @@ pub(super) fn of_slowness(record: &BenchRecord, run: &BenchRun) -> Cause {
         let fix = "Lower linger.ms. Batches then get smaller, which costs CPU and compression.";
         return Cause::new(why, Some(fix)).then("--sweep", sweep, "see what a shorter wait changes");
     }
-    if let Some(cause) = saturated(record, run).or_else(|| spikes(run, load)) {
+    if let Some(cause) = saturated(record, run).or_else(|| paused(record, run)) {
+        return cause;
+    }
+    if let Some(cause) = spikes(run, load).or_else(|| slow_leader(run)) {
         return cause;
     }
     if is_mostly_waiting {

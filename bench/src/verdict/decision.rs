@@ -137,6 +137,12 @@ fn busy_generator(record: &BenchRecord) -> Option<Reservation> {
         Some(run) if run.state != RunState::Overloaded => return None,
         above => above.unwrap_or(&record.runs[0]),
     };
+    if limit.state == RunState::Overloaded && super::cause::telling_pauses(limit).is_some() {
+        return Some(ReservationKind::LoadGenerator.because(format!(
+            "The load generator was paused above {}, so the cluster may sustain more. Run it on an idle machine",
+            records_per_s(found)
+        )));
+    }
     (limit.throttled.is_none() && limit.has_busy_generator()).then(|| {
         ReservationKind::LoadGenerator.because(format!(
             "The load generator had no CPU to spare above {}, so the cluster may sustain more. Give it more cores with \

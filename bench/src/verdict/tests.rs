@@ -272,3 +272,41 @@ fn a_run_without_records_gets_no_forecast() {
     let idle = LoadResult { offered_per_1000_s: Some(1_000_000), ..LoadResult::default() };
     assert_eq!(has_forecast(BenchRun { loads: vec![idle], ..interrupted }), [false, false]);
 }
+
+#[test]
+fn a_pause_of_the_generator_is_the_cause_only_if_it_is_long_enough() {
+    let is_blamed = |run: BenchRun, ms: u64| {
+        let pauses = Some(trial_reports::Pauses { longest_ns: ms * MS, total_ns: ms * MS });
+        said(&record(vec![BenchRun { pauses, ..run }], "5"), BenchQuestion::Latency)
+            .contains("itself was paused")
+    };
+    assert_eq!([400, 60].map(|ms| is_blamed(run(500, 450), ms)), [true, false]);
+    assert_eq!([400, 60].map(|ms| is_blamed(overloaded(), ms)), [true, false]);
+    assert!(!is_blamed(run(4, 3), 60));
+}
+
+#[test]
+fn a_search_that_a_pause_ended_says_nothing_of_the_cluster() {
+    let pauses = Some(trial_reports::Pauses { longest_ns: 400 * MS, total_ns: 400 * MS });
+    let mut held = run(4, 3);
+    held.loads[0].series = vec![BenchInterval { measured: true, ..Default::default() }; 4];
+
+    let record = record(vec![held, BenchRun { pauses, ..overloaded() }], "5");
+    let gaps = gaps(&record, &asked(BenchQuestion::HighestRate { p99: None }));
+    assert_eq!(Vec::from_iter(gaps.iter().map(|gap| gap.kind)), [ReservationKind::LoadGenerator]);
+}
+
+#[test]
+fn a_leader_is_named_only_if_it_is_much_slower_than_all_others() {
+    let is_named = |answers_ms: &[u64]| {
+        let mut run = run(90, 2);
+        for (leader, ms) in (1..).zip(answers_ms) {
+            let mut partition = trial_reports::PartitionResult { leader: Some(leader), ..Default::default() };
+            partition.figures.answer =
+                trial_reports::LatencySum { records: 1, total_ns: ms * MS, max_ns: ms * MS };
+            run.loads[0].partitions.push(partition);
+        }
+        said(&record(vec![run], "5"), BenchQuestion::Latency).contains("that broker 2 leads are slow")
+    };
+    assert_eq!([&[2, 80, 3][..], &[2, 80, 70], &[1, 8, 1], &[80]].map(is_named), [true, false, false, false]);
+}

@@ -42,6 +42,7 @@ pub(crate) fn run(parts: &[Part<'_>]) -> BenchRun {
         loads: (0..first.loads.len()).map(|load| self::load(parts, load)).collect(),
         client_cpu_ns: total_if_all(parts.iter().map(|part| part.run.client_cpu_ns)),
         throttled: parts.iter().filter_map(|part| part.run.throttled).reduce(crate::Throttled::longest),
+        pauses: parts.iter().filter_map(|part| part.run.pauses).max_by_key(|pauses| pauses.total_ns),
         varied: first.varied.clone(),
         ..BenchRun::empty(worst)
     }
@@ -85,6 +86,7 @@ fn load(parts: &[Part<'_>], load: usize) -> LoadResult {
         produce: merged(loads.iter().map(|load| &load.produce)),
         waiting: merged(loads.iter().map(|load| &load.waiting)),
         groups,
+        partitions: super::partitions::joined(loads.iter().flat_map(|load| &load.partitions)),
         series: series(&loads.iter().map(|load| &load.series[..]).zip(offsets).collect::<Vec<_>>()),
     }
 }

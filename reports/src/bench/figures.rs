@@ -71,6 +71,7 @@ impl BenchRun {
             varied: Default::default(),
             cost: None,
             probe: None,
+            pauses: None,
         }
     }
 

@@ -2,13 +2,21 @@
 
 use super::{
     BenchRecord, BenchReport, bench_html, bench_latency_csv, bench_series_csv, groups_csv, interval_logs,
-    runs_csv,
+    partitions_csv, runs_csv,
 };
 use crate::{MARKDOWN_FILE, PAGE_FILE, ReportFiles};
 
 /// The files that every report of a benchmark has.
-pub const BENCH_FILES: [&str; 7] =
-    ["bench.json", "runs.csv", "groups.csv", "series.csv", "latency.csv", MARKDOWN_FILE, PAGE_FILE];
+pub const BENCH_FILES: [&str; 8] = [
+    "bench.json",
+    "runs.csv",
+    "groups.csv",
+    "partitions.csv",
+    "series.csv",
+    "latency.csv",
+    MARKDOWN_FILE,
+    PAGE_FILE,
+];
 
 /// The pattern for the names of its interval logs.
 pub const INTERVAL_LOGS: &str = "hlog/*";
@@ -16,7 +24,7 @@ pub const INTERVAL_LOGS: &str = "hlog/*";
 /// Renders [`BENCH_FILES`] and [`INTERVAL_LOGS`].
 pub fn bench_files(report: &BenchReport<'_>) -> ReportFiles {
     let record = report.record;
-    let data = [bench_json, runs_csv, groups_csv, bench_series_csv, bench_latency_csv];
+    let data = [bench_json, runs_csv, groups_csv, partitions_csv, bench_series_csv, bench_latency_csv];
     let texts =
         data.iter().map(|render| render(record)).chain([report.answer.to_markdown(), bench_html(report)]);
     let mut files = Vec::from_iter(BENCH_FILES.map(String::from).into_iter().zip(texts));

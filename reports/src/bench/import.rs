@@ -209,6 +209,7 @@ fn load(name: &str, series: Vec<BenchInterval>) -> LoadResult {
         failed: SortedMap::new(),
         backlog: 0,
         unread: 0,
+        partitions: Vec::new(),
         produce: Histogram::default(),
         waiting: Histogram::default(),
         groups: Vec::new(),

@@ -5,7 +5,7 @@ use super::figures::{
 };
 use super::lead::{compared, lead, overview};
 use super::{BenchRecord, BenchReport, BenchRun, BenchSetting, BenchSubject, LoadResult, RunState, Windows};
-use super::{along, charts};
+use super::{PartitionFigures, along, charts};
 use crate::Page;
 use crate::layout::{self, Block, Cell, Column, Row, Section, Table, Text, ToHtml, already_escaped};
 use maud::html;
@@ -22,6 +22,8 @@ const SWEPT_MAX: usize = 12;
 const ROWS_MAX: usize = 500;
 /// Maximum number of consumer groups per table.
 const GROUPS_MAX: usize = 200;
+/// Maximum number of partitions per table.
+const PARTITIONS_MAX: usize = 60;
 /// Percentiles that tables show, in millionths.
 const PERCENTILES: [(u32, &str); 5] =
     [(500_000, "p50"), (900_000, "p90"), (990_000, "p99"), (999_000, "p99.9"), (999_900, "p99.99")];
@@ -194,6 +196,7 @@ fn details(record: &BenchRecord, run: &BenchRun, is_in_lead: bool) -> Vec<Block>
         ));
         blocks.extend(latency_table(run, load));
         blocks.extend(failures(load));
+        blocks.extend(partition_tables(load));
     }
     if run.loads.len() > CHARTED_MAX {
         blocks.push(Block::note(format!(
@@ -235,6 +238,61 @@ fn latency_table(run: &BenchRun, load: &LoadResult) -> Vec<Block> {
         )));
     }
     blocks
+}
+
+/// Renders the figures of each leader, and below a fold those of the slowest partitions.
+fn partition_tables(load: &LoadResult) -> Vec<Block> {
+    if load.partitions.len() < 2 {
+        return Vec::new();
+    }
+
+    let leaders = load.leaders();
+    let leaders = leaders.iter().map(|(id, figures)| (Text::from(format!("broker {id}")), figures));
+
+    let mut partitions = Vec::from_iter(&load.partitions);
+    partitions.stable_sort_by_key(|it| std::cmp::Reverse(it.figures.produce.mean_ns()));
+    let slowest = partitions.iter().take(PARTITIONS_MAX).map(|it| {
+        let leader = it.leader.map(|id| format!("broker {id}")).unwrap_or_default();
+        (Text::from(format!("{}-{}", it.topic, it.partition)).aside(leader), &it.figures)
+    });
+    let shown =
+        format!("the slowest {} of {}", partitions.len().min(PARTITIONS_MAX), count(partitions.len() as u64));
+
+    vec![
+        Block::heading(Text::from("Leaders").aside("the partitions that each broker leads")),
+        partition_table("leader", leaders),
+        Block::note(
+            "The answer is the time from sending a batch to its acknowledgement, without the wait in the producer.",
+        ),
+        Block::folded(Text::from("Partitions").aside(shown), vec![partition_table("partition", slowest)]),
+    ]
+}
+
+fn partition_table<'a>(
+    kind: &'static str,
+    rows: impl Iterator<Item = (Text, &'a PartitionFigures)>,
+) -> Block {
+    let columns = [
+        "records",
+        "produce, mean",
+        "max",
+        "answer, mean",
+        "max",
+        "end to end, mean",
+        "max",
+        "lag at the end",
+    ];
+    let mut table = Table::numbers([Column::names(kind)].into_iter().chain(columns.map(Column::figures)));
+    for (name, figures) in rows {
+        let mut cells = vec![Cell::from(name), count(figures.produce.records).into()];
+        for sum in [figures.produce, figures.answer, figures.end_to_end] {
+            let times = sum.mean_ns().map(|mean| [mean, sum.max_ns].map(precise_span));
+            cells.extend(times.unwrap_or([NONE, NONE].map(str::to_owned)).map(Cell::from));
+        }
+        cells.push(count(figures.lag).into());
+        table.push(cells);
+    }
+    Block::Table(table)
 }
 
 fn failures(load: &LoadResult) -> Option<Block> {
@@ -350,7 +408,7 @@ fn footer(record: &BenchRecord) -> Block {
     let records = total(loads().map(|load| load.acked_records));
     let sent = total(loads().map(|load| load.acked_bytes));
     Block::note(format!(
-        "{} ({}) were acknowledged during the measurement. This folder also contains bench.json (everything), runs.csv, groups.csv, series.csv, latency.csv, and hlog/ with interval logs for HdrHistogram's tools.",
+        "{} ({}) were acknowledged during the measurement. This folder also contains bench.json (everything), runs.csv, groups.csv, partitions.csv, series.csv, latency.csv, and hlog/ with interval logs for HdrHistogram's tools.",
         counted(records, "record"),
         bytes(sent)
     ))

@@ -1,6 +1,6 @@
 //! Pools the repetitions of each setting of a sweep, so that they count as one long run.
 
-use super::{BenchInterval, BenchRecord, BenchRun, LoadResult, RunCost, RunState};
+use super::{BenchInterval, BenchRecord, BenchRun, LoadResult, Pauses, RunCost, RunState};
 
 impl BenchRecord {
     /// Returns the record with one run for each name. `best`, `tied` and the bands follow their runs.
@@ -54,6 +54,7 @@ fn append(pool: &mut BenchRun, run: &BenchRun) {
         pool.client_cpu_ns.zip(run.client_cpu_ns).map(|(all, more)| all.saturating_add(more));
     pool.throttled = pool.throttled.or(run.throttled);
     pool.probe = pool.probe.or(run.probe);
+    pool.pauses = pool.pauses.into_iter().chain(run.pauses).reduce(Pauses::and);
     pool.cost = pool.cost.zip(run.cost).map(|(all, more)| RunCost {
         clients_cpu_ns: all.clients_cpu_ns.saturating_add(more.clients_cpu_ns),
         brokers_cpu_ns: all.brokers_cpu_ns.saturating_add(more.brokers_cpu_ns),
@@ -85,6 +86,8 @@ fn append_load(all: &mut LoadResult, load: &LoadResult, from_ns: u64) {
         all.lag = all.lag.max(group.lag);
         all.end_to_end.merge(&group.end_to_end);
     }
+
+    all.partitions = super::partitions::joined(all.partitions.iter().chain(&load.partitions));
 
     let later =
         |at: &BenchInterval| BenchInterval { from_ns: at.from_ns.saturating_add(from_ns), ..at.clone() };

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;
 
-use super::{Histogram, PackedHistogram};
+use super::{Histogram, PackedHistogram, PartitionResult};
 use crate::{Reservation, Verdict};
 
 /// The JSON schema version.
@@ -193,6 +193,41 @@ pub struct BenchRun {
     /// The timings that tell a slow network from slow brokers; only for a real run that was at its limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub probe: Option<LimitProbe>,
+    /// The times during the measurement at which the load generator did not run; absent if there were none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pauses: Option<Pauses>,
+}
+
+/// Times at which a process did not run, as when it is stopped, swapped out or held back by a limit on its CPU.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct Pauses {
+    /// The longest, in ns.
+    pub longest_ns: u64,
+    /// Their sum, in ns.
+    pub total_ns: u64,
+}
+
+impl Pauses {
+    /// Returns both together.
+    #[must_use]
+    pub fn and(self, other: Pauses) -> Pauses {
+        Pauses {
+            longest_ns: self.longest_ns.max(other.longest_ns),
+            total_ns: self.total_ns.saturating_add(other.total_ns),
+        }
+    }
+}
+
+impl std::fmt::Display for Pauses {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let [longest, total] = [self.longest_ns, self.total_ns].map(trial_text::format::precise_span);
+        write!(f, "The load generator itself was paused for {total}")?;
+        if self.longest_ns < self.total_ns {
+            write!(f, " in all, and for up to {longest} at a time")?;
+        }
+        write!(f, ". The latencies include that wait.")
+    }
 }
 
 /// The resources that a measurement took.
@@ -321,6 +356,9 @@ pub struct LoadResult {
     pub waiting: Histogram,
     /// Results per consumer group, including consumers without a group.
     pub groups: Vec<GroupResult>,
+    /// Results per partition. Absent for more than 10,000 partitions, for RabbitMQ, and before 0.7.0.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub partitions: Vec<PartitionResult>,
     /// One entry per interval, including the warm-up.
     pub series: Vec<BenchInterval>,
 }

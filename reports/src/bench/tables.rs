@@ -1,7 +1,7 @@
 //! Exports a benchmark's tables as CSV (RFC 4180). Each has a header line, with units in the column names.
 
 use super::figures::total;
-use super::{BenchRecord, Histogram};
+use super::{BenchRecord, Histogram, PartitionResult};
 use crate::spreadsheet::table;
 use crate::spreadsheet_text;
 
@@ -93,6 +93,47 @@ pub fn groups_csv(record: &BenchRecord) -> String {
         row
     });
     table(&header.iter().map(String::as_str).collect::<Vec<_>>(), rows)
+}
+
+/// Renders `partitions.csv`: one row per run, workload and partition.
+pub fn partitions_csv(record: &BenchRecord) -> String {
+    let header = [
+        "run",
+        "name",
+        "workload",
+        "topic",
+        "partition",
+        "leader",
+        "acked_records",
+        "lag_records",
+        "produce_mean_ns",
+        "produce_max_ns",
+        "answer_mean_ns",
+        "answer_max_ns",
+        "end_to_end_mean_ns",
+        "end_to_end_max_ns",
+    ];
+
+    let mut rows = Vec::new();
+    for (index, run) in record.runs.iter().enumerate() {
+        for load in &run.loads {
+            for PartitionResult { topic, partition, leader, figures } in &load.partitions {
+                let mut row = vec![(index + 1).to_string()];
+                row.extend([&run.name, &load.name, topic].map(|text| spreadsheet_text(text)));
+                row.extend([partition.to_string(), leader.map(|id| id.to_string()).unwrap_or_default()]);
+                row.extend([figures.produce.records, figures.lag].map(|count| count.to_string()));
+                for sum in [figures.produce, figures.answer, figures.end_to_end] {
+                    row.extend(
+                        sum.mean_ns()
+                            .map(|mean| [mean, sum.max_ns].map(|ns| ns.to_string()))
+                            .unwrap_or_default(),
+                    );
+                }
+                rows.push(row);
+            }
+        }
+    }
+    table(&header, rows.into_iter())
 }
 
 /// Renders `series.csv`: one row per run, workload and interval, including warm-up.

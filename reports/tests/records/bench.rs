@@ -181,6 +181,7 @@ pub fn run(name: &str, loads: &[(&str, Shape, &[&str])]) -> BenchRun {
         varied: Default::default(),
         cost: None,
         probe: None,
+        pauses: None,
     }
 }
 
@@ -196,6 +197,7 @@ fn load(name: &str, shape: Shape, groups: &[&str]) -> LoadResult {
         failed: SortedMap::new(),
         backlog: 0,
         unread: 0,
+        partitions: Vec::new(),
         produce: Histogram::default(),
         waiting: Histogram::default(),
         groups: vec![],

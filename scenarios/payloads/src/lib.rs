@@ -6,18 +6,21 @@
 //! - [`read_whole`] reads a file as a single record.
 //! - [`read_text`] reads a small config file.
 //! - [`random`] generates values with a given share of random bytes.
+//! - [`SizeMix`] generates values whose sizes follow a distribution.
 
 mod encoding;
 mod file;
 mod json;
 mod random;
 mod sample;
+mod sizes;
 mod text;
 
 use trial_workloads::Corpus;
 
 pub use file::{RECORD_BYTES_MAX, read, read_text, read_whole, records};
 pub use random::random;
+pub use sizes::SizeMix;
 pub use text::{generate, generate_sized};
 
 /// A file cannot be used as a source of records.

@@ -22,14 +22,13 @@ const MEMORY_MAX: u64 = 256 << 20;
 pub fn random(value_bytes: u32, random_percent: u8, different: Option<u32>) -> Contents {
     let size = value_bytes as usize;
     let percent = random_percent.min(100);
-    let random = (u64::from(value_bytes) * u64::from(percent) / 100) as usize;
     let that_fill = |bytes: u64| bytes / u64::from(value_bytes.max(1));
     let count = different.map_or(that_fill(BYTES_ALL).clamp(8, VALUES_MAX), u64::from);
     let count = count.min(that_fill(MEMORY_MAX)).max(1) as usize;
     let mut bytes = vec![0; size * count];
     let mut rng = Rng::named(SEED, "random contents");
     for value in bytes.chunks_exact_mut(size.max(1)) {
-        rng.fill(&mut value[..random]);
+        fill_share(value, percent, &mut rng);
     }
     let bytes = Bytes::from(bytes);
     let values = (0..count).map(|i| bytes.slice(i * size..(i + 1) * size)).collect();
@@ -37,6 +36,12 @@ pub fn random(value_bytes: u32, random_percent: u8, different: Option<u32>) -> C
         different.map_or(String::new(), |_| format!(", {}", counted(count as u64, "different value")));
     let about = format!("synthetic: {percent} % random bytes{among}");
     Contents { corpus: Corpus::new(values), about, made_up: true }
+}
+
+/// Makes the first `percent` of a value random.
+pub(super) fn fill_share(value: &mut [u8], percent: u8, rng: &mut Rng) {
+    let random = value.len() as u64 * u64::from(percent) / 100;
+    rng.fill(&mut value[..random as usize]);
 }
 
 #[cfg(test)]

@@ -44,16 +44,20 @@ pub fn generate(value_bytes: u32) -> Corpus {
 }
 
 fn generate_anew(value_bytes: u32) -> Corpus {
-    let mut rng = Rng::named(TEXT_SEED, "corpus");
-    let mut text = Vec::new();
-    let wanted = (value_bytes as usize).saturating_mul(512).min(8 << 20).max(value_bytes as usize);
-    while text.len() < wanted {
-        order(&mut rng, &mut text).expect("writing to a buffer cannot fail");
-    }
-    let text = Bytes::from(text);
+    let text = orders((value_bytes as usize).saturating_mul(512).min(8 << 20).max(value_bytes as usize));
     let size = value_bytes as usize;
     let count = text.len().checked_div(size).unwrap_or(1).min(VALUES_MAX);
     Corpus::new((0..count).map(|i| text.slice(i * size..(i + 1) * size)).collect())
+}
+
+/// Returns at least `bytes` of the built-in text.
+pub(super) fn orders(bytes: usize) -> Bytes {
+    let mut rng = Rng::named(TEXT_SEED, "corpus");
+    let mut text = Vec::new();
+    while text.len() < bytes {
+        order(&mut rng, &mut text).expect("writing to a buffer cannot fail");
+    }
+    text.into()
 }
 
 fn order(rng: &mut Rng, text: &mut Vec<u8>) -> io::Result<()> {

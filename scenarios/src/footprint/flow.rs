@@ -107,7 +107,7 @@ impl Flow<'_> {
     /// The number of partitions that get records.
     fn partitions(&self) -> f64 {
         let keys = match self.keys {
-            Keys::Uniform(keys) | Keys::Skewed { keys, .. } => keys,
+            Keys::Uniform(keys) | Keys::Digits { keys, .. } | Keys::Skewed { keys, .. } => keys,
             _ => u64::MAX,
         };
         keys.min(self.topic.partitions.into()) as f64

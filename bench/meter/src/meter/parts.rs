@@ -111,6 +111,7 @@ impl Meter {
 
     /// Counts what a part has measured in the current interval.
     pub fn absorb(&mut self, results: &[LoadResult]) {
+        results.iter().for_each(|part| self.absorb_partitions(&part.partitions));
         for (load, part) in self.loads.iter_mut().zip(results) {
             let latest = &mut load.latest;
             latest.acked_records += part.acked_records;

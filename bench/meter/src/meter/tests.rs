@@ -145,3 +145,32 @@ fn a_leader_counts_lag_from_the_first_record_of_any_part() {
     leader.absorb_offsets(&writer.offsets());
     assert_eq!(leader.lags(0), [2]);
 }
+
+#[test]
+fn each_partition_has_its_own_latencies_and_lag_which_parts_add_up() {
+    let mut part = meter(&["billing"]);
+    part.begin();
+    let mut on_second = acked(0, 4, 1_000, 3_000);
+    if let Measure::Acked { tp, .. } = &mut on_second {
+        tp.partition = 1;
+    }
+    part.measure(Time(4_000), &acked(0, 2, 1_000, 2_000));
+    part.measure(Time(6_000), &read(0, 0, 2));
+    part.measure(Time(9_000), &on_second);
+    let results = part.end(&[LoadStatus { lags: part.lags(0), ..LoadStatus::default() }]);
+
+    let told = |result: &LoadResult| {
+        let means = |it: PartitionFigures| [it.produce, it.answer, it.end_to_end].map(|sum| sum.mean_ns());
+        let figures = result.partitions.iter().map(|it| it.figures);
+        Vec::from_iter(figures.map(|it| (it.produce.records, it.produce.max_ns, means(it), it.lag)))
+    };
+    let means = [[Some(2_500), Some(2_000), Some(4_500)], [Some(7_000), Some(6_000), None]];
+    assert_eq!(told(&results[0]), [(2, 3_000, means[0], 0), (4, 8_000, means[1], 4)]);
+
+    let mut whole = meter(&["billing"]);
+    whole.absorb(&results);
+    whole.begin();
+    whole.absorb(&results);
+    whole.absorb(&results);
+    assert_eq!(told(&ended(&mut whole, 1)), [(4, 3_000, means[0], 0), (8, 8_000, means[1], 0)]);
+}

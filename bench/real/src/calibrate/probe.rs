@@ -115,6 +115,7 @@ impl CostProbe {
             values: corpus::random(value_bytes, 100, None).corpus,
             producer: properties(producer),
             transaction: None,
+            headers: Vec::new(),
             stands_for: None,
             groups: Vec::new(),
         }

@@ -23,7 +23,9 @@ pub fn client_notes(question: &BenchQuestion, answer: &BenchAnswer) -> Vec<Reser
         );
     }
     let saturated = telling.iter().copied().find_map(saturated);
-    Vec::from_iter(saturated.or_else(|| telling.into_iter().find_map(uneven)))
+    let paused = telling.iter().find_map(|run| run.pauses);
+    let paused = paused.map(|pauses| ReservationKind::PausedClient.because(pauses.to_string()));
+    paused.into_iter().chain(saturated.or_else(|| telling.into_iter().find_map(uneven))).collect()
 }
 
 fn saturated(run: &BenchRun) -> Option<Reservation> {

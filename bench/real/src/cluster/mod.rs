@@ -5,6 +5,7 @@
 mod calibration;
 mod caveats;
 mod disk_guard;
+mod pauses;
 mod probe;
 
 use std::hash::{BuildHasher, RandomState};

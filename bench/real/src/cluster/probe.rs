@@ -13,10 +13,11 @@ use std::time::{Duration, Instant};
 use trial_bench::question::BenchAnswer;
 use trial_bench::session::{BenchStage, Phase, ProgressListener};
 use trial_remote_cluster::{BrokerInfo, ClusterAddress, ClusterAdmin};
-use trial_reports::{BenchInterval, LimitProbe, RunState, median};
+use trial_reports::{BenchInterval, LimitProbe, Pauses, RunState, median};
 use trial_sorted::SortedMap;
 use trial_workloads::Pace;
 
+use super::pauses::PauseWatch;
 use crate::split::waiting_ns;
 
 /// The pause between rounds. It is prime, so that it does not beat with a periodic stall.
@@ -44,9 +45,12 @@ struct Watcher<'a> {
     waited_ns: u64,
     /// That wait within each stage's measurement.
     starved_ns: SortedMap<String, u64>,
+    pause_watch: &'a PauseWatch,
+    /// The pauses within each stage's measurement.
+    pauses: SortedMap<String, Pauses>,
 }
 
-/// Runs `work`, and adds a [`LimitProbe`] to each of its runs that fell behind or had no rate.
+/// Runs `work`, and adds a [`LimitProbe`] to each of its runs that fell behind or had no rate. Also adds their [`Pauses`].
 ///
 /// # Errors
 /// Those of `work`. A probe that fails is only left out.
@@ -58,11 +62,20 @@ pub fn probed<E>(
     let limited = Mutex::new(None);
     let is_over = AtomicBool::new(false);
     let waited_ns = waiting_ns().unwrap_or(0);
-    let mut watcher = Watcher { progress, limited: &limited, waited_ns, starved_ns: SortedMap::new() };
+    let pause_watch = PauseWatch::new();
+    let mut watcher = Watcher {
+        progress,
+        limited: &limited,
+        waited_ns,
+        starved_ns: SortedMap::new(),
+        pause_watch: &pause_watch,
+        pauses: SortedMap::new(),
+    };
 
     let (answer, probes) = std::thread::scope(|scope| {
         let prober = std::thread::Builder::new().spawn_scoped(scope, || sample(address, &limited, &is_over));
-        // The scope waits for the thread, also if `work` panics.
+        scope.spawn(|| pause_watch.watch_until(&is_over));
+        // The scope waits for the threads, also if `work` panics.
         let end = SetOnDrop(&is_over);
         let answer = work(&mut watcher);
         drop(end);
@@ -70,6 +83,9 @@ pub fn probed<E>(
     });
 
     let mut answer = answer?;
+    for run in &mut answer.runs {
+        run.pauses = watcher.pauses.get(&run.name).copied();
+    }
     for run in answer
         .runs
         .iter_mut()
@@ -166,11 +182,16 @@ impl ProgressListener for Watcher<'_> {
 
         let waited_ns = waiting_ns().unwrap_or(self.waited_ns);
         let before_ns = std::mem::replace(&mut self.waited_ns, waited_ns);
+        let pauses = self.pause_watch.take();
         let Phase::Measured { left } = phase else {
             *lock(self.limited) = None;
             return;
         };
         *self.starved_ns.entry(stage.name.clone()).or_default() += waited_ns.saturating_sub(before_ns);
+        if let Some(pauses) = pauses {
+            let all = self.pauses.entry(stage.name.clone()).or_default();
+            *all = all.and(pauses);
+        }
 
         let is_limited = |(at, pace): (&BenchInterval, &Pace)| {
             at.backlog > 0 && (*pace == Pace::Unlimited || at.backlog > at.acked_records / BEHIND_PART)

@@ -213,6 +213,7 @@ impl Run<'_> {
                 Group { id: None, consumers, config: configs.consumer.clone(), ..Group::default() };
                 groups as usize
             ],
+            headers: Vec::new(),
             stands_for: Some(real),
         }
     }

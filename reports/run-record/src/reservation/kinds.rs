@@ -173,6 +173,8 @@ kinds! {
     Quota "quota" Note,
     /// The load generator had no CPU to spare.
     BusyClient "busy-client" Note "Use more cores (--parts auto) or machines (--on kubernetes), or raise batch.size.",
+    /// The load generator did not run for a while, so the records that were due then are late by its own fault.
+    PausedClient "paused-client" Note "Run it on an idle machine, without a limit on its CPU.",
     /// Some parts of a split load had no CPU to spare.
     BusyPart "busy-part" Note "Add parts, each with a core of its own, or raise batch.size.",
     /// Only some parts of a split load fell behind.

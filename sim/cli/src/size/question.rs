@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
-use trial_bench::load::mean_bytes;
 use trial_bench::topics::{Retention, TopicList, TopicLoad};
 use trial_bench_real::history::BrokerHistory;
 use trial_commands::bench::producer_properties;
@@ -314,7 +313,7 @@ fn demand(
         .transpose()
         .context("--payload")?;
     let record_bytes =
-        sample.as_ref().map_or(load.size.unwrap_or(VALUE_BYTES), |sample| mean_bytes(&sample.corpus).max(1));
+        sample.as_ref().map_or(load.size.unwrap_or(VALUE_BYTES), |sample| sample.corpus.mean_bytes().max(1));
     if list.topics.is_empty() {
         list.topics.push(TopicLoad { record_bytes, ..TopicLoad::default() });
     }

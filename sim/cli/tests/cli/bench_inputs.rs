@@ -56,3 +56,40 @@ fn flags_without_effect_get_a_note() {
     "#]]
     .assert_eq(&measure(&folder("bench-unheeded"), flags).1);
 }
+
+#[test]
+fn sizes_and_headers_reach_the_batches_and_a_headers_value_is_not_stored() {
+    let flags = "--rate 2000/s --partitions 2 --producers 1 --consumers 1 --size 100B:3,1kB..3kB:1";
+    let (plain, _) = measure(&folder("bench-sizes"), flags);
+    let (headed, _) =
+        measure(&folder("bench-headers"), &format!("{flags} --header token=swordfish-swordfish"));
+
+    let [plain_load, headed_load] = [&plain, &headed].map(|record| &record.runs[0].loads[0]);
+    assert!((plain_load.acked_bytes / plain_load.acked_records).abs_diff(575) < 60);
+    let overhead =
+        |load: &trial_reports::LoadResult| (load.batch_bytes - load.acked_bytes) / load.acked_records;
+    assert!((24..=28).contains(&(overhead(headed_load) - overhead(plain_load))));
+    assert!(!serde_json::to_string(&headed).unwrap().contains("swordfish"));
+
+    let each = Vec::from_iter(plain_load.partitions.iter().map(|it| (it.leader, it.figures.produce.records)));
+    assert_eq!(each, [(Some(1), each[0].1), (Some(1), plain_load.acked_records - each[0].1)]);
+}
+
+#[test]
+fn the_keys_of_kafkas_tool_choose_the_partitions() {
+    let line = "kafka-producer-perf-test --num-records 300 --record-size 10 --throughput -1 --partitions 4";
+    let (record, _) = measure(
+        &folder("bench-key-range"),
+        &format!("{line} --key-distribution range --record-key-range 1 --random-seed -5"),
+    );
+    let records =
+        Vec::from_iter(record.runs[0].loads[0].partitions.iter().map(|it| it.figures.produce.records));
+    // murmur2 of "0" is a multiple of 4.
+    assert_eq!(records, [300, 0, 0, 0]);
+
+    let alone = bench(
+        &folder("bench-key-range"),
+        &Vec::from_iter(line.split(' ').chain(["--record-key-range", "9"])),
+    );
+    assert!(text(&alone.stderr).contains("need each other"));
+}

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use rustix::process::{Pid, Signal, kill_process};
-use trial_reports::{BenchRecord, RunState};
+use trial_reports::{BenchRecord, ReservationKind, RunState};
 use trial_wire::ResponseKind;
 
 use crate::harness::{Cluster, bench, folder, text, trial_in, wait_until};
@@ -162,6 +162,31 @@ fn ctrl_c_reports_what_was_measured_and_cleans_up() {
     assert_eq!((output.status.code(), record.runs[0].state), (Some(2), RunState::Interrupted));
     assert!(record.runs[0].loads[0].acked_records > 0);
     cluster.assert_empty("");
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "the pause is real")]
+fn a_load_generator_that_was_stopped_says_so() {
+    let folder = folder("bench-paused");
+    let cluster = Cluster::serve(&folder, &[]);
+    let mut command = trial_in(&folder);
+    command.arg("bench").args(&SMALL[..10]).args([
+        "--records",
+        "2000",
+        "--json",
+        "--bootstrap",
+        &cluster.bootstrap,
+    ]);
+    let process = command.stdout(std::process::Stdio::piped()).spawn().unwrap();
+
+    let ends = || cluster.admin("").end_offsets(&cluster.topics(""));
+    wait_until("records", || ends().is_ok_and(|ends| ends.values().any(|end| end.0 > 0)));
+    kill_process(Pid::from_child(&process), Signal::STOP).unwrap();
+    std::thread::sleep(std::time::Duration::from_millis(500));
+    kill_process(Pid::from_child(&process), Signal::CONT).unwrap();
+
+    let record: BenchRecord = serde_json::from_slice(&process.wait_with_output().unwrap().stdout).unwrap();
+    assert!(record.notes.iter().any(|note| note.kind == ReservationKind::PausedClient), "{:?}", record.notes);
 }
 
 #[track_caller]

@@ -12,6 +12,7 @@ use trial_campaign::campaign::Shard;
 use trial_node::Span;
 use trial_node::config::plain_value;
 use trial_reports::{ReservationKind, Tolerance};
+use trial_scenarios::corpus::SizeMix;
 use trial_workloads::Rate;
 
 use crate::flags::kubernetes::{HEADING, KubernetesArgs};
@@ -107,9 +108,10 @@ pub struct Bench {
     /// With --rate: send at this rate for one second, between two spells of nine seconds at --rate.
     #[arg(long, value_name = "RATE", value_parser = amounts::pace, requires = "rate", help_heading = "Load")]
     pub burst: Option<Rate>,
-    /// Size of each record value. [default: 1KiB, or the size of each record in --payload]
-    #[arg(long, visible_alias = "record-size", value_name = "SIZE", value_parser = amounts::size, help_heading = "Load")]
-    pub size: Option<u64>,
+    /// Size of each record value, a range such as 100B..10kB, or a mix with weights such as 100B:9,1kB..1MB:1.
+    /// [default: 1KiB, or the size of each record in --payload]
+    #[arg(long, visible_alias = "record-size", value_name = "SIZE", value_parser = amounts::sizes, help_heading = "Load")]
+    pub size: Option<SizeMix>,
     /// Use your own data: a text or JSON lines file with one record per line, or a folder with one per file.
     /// Also reads .gz and .zst.
     #[arg(long, visible_alias = "corpus", value_name = "PATH", help_heading = "Load")]
@@ -120,6 +122,9 @@ pub struct Bench {
     /// Number of distinct keys. [default: no keys]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
     pub keys: Option<u64>,
+    /// Give each record this header. Can be repeated.
+    #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header, conflicts_with_all = ["miniature", "rabbitmq", "queue"], help_heading = "Load")]
+    pub headers: Vec<(String, String)>,
     /// Number of topics. [default: 1]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
     pub topics: Option<u32>,
@@ -320,6 +325,13 @@ fn allowed(text: &str) -> Result<ReservationKind, &'static str> {
     let name = text.trim().to_lowercase().replace('_', "-");
     let kind = ReservationKind::allowable().find(|kind| kind.name() == name);
     kind.ok_or("expected the kind that an inconclusive result names, such as too-short")
+}
+
+/// A value is sent as it is, with its spaces, and may be empty.
+fn header(text: &str) -> Result<(String, String), String> {
+    let (name, value) =
+        text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("expected NAME=VALUE")?;
+    Ok((name.to_owned(), value.to_owned()))
 }
 
 fn ramp(text: &str) -> Result<(Rate, Rate), String> {

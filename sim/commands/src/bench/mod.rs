@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::load::Load;
-use trial_bench::plan::{BenchPlan, VALUE_BYTES_MAX};
+use trial_bench::plan::{BenchPlan, VALUE_BYTES_MAX, is_in_limits};
 use trial_bench::queue::QUEUE_FILE;
 use trial_bench::session::Timing;
 use trial_bench::steady::LINGERING_PART;
@@ -44,9 +44,9 @@ pub use unheeded::repeated;
 /// A long `linger.ms` lengthens a measurement up to this.
 const LENGTHENED_MAX: Span = Span::from_secs(300);
 /// The files that a new report replaces.
-const REPORT_FILES: [&str; 9] = {
-    let [record, runs, groups, series, latency, markdown, page] = BENCH_FILES;
-    [record, runs, groups, series, latency, markdown, page, QUEUE_FILE, INTERVAL_LOGS]
+const REPORT_FILES: [&str; 10] = {
+    let [record, runs, groups, partitions, series, latency, markdown, page] = BENCH_FILES;
+    [record, runs, groups, partitions, series, latency, markdown, page, QUEUE_FILE, INTERVAL_LOGS]
 };
 
 /// The sampling interval and default measurement time on a real cluster.
@@ -113,7 +113,7 @@ fn check_flags(bench: &Bench) -> Result<()> {
     // The planner knows this flag only as --size, and clap does not tell which name was typed.
     let is_alias = || std::env::args_os().any(|word| word.to_string_lossy().starts_with("--record-size"));
     ensure!(
-        bench.size.is_none_or(|size| (1..=u64::from(VALUE_BYTES_MAX)).contains(&size)) || !is_alias(),
+        bench.size.as_ref().is_none_or(is_in_limits) || !is_alias(),
         "--record-size: must be from 1 to {VALUE_BYTES_MAX} bytes"
     );
 

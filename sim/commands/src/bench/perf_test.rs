@@ -1,4 +1,4 @@
-//! Reads the command lines of `kafka-producer-perf-test` and `kafka-consumer-perf-test`, from Kafka 2.x to 4.2.
+//! Reads the command lines of `kafka-producer-perf-test` and `kafka-consumer-perf-test`, from Kafka 2.x to 4.4.
 //!
 //! Their flags are hidden flags of `trial bench`, which [`translate`] turns into its own. So Trial's flags can be added
 //! to such a line, and without a bootstrap server it runs on a simulated cluster.
@@ -8,10 +8,11 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use trial_bench::amounts;
 use trial_bench::plan::{ValueStyle, is_consumer_config, is_producer_config};
 use trial_node::Span;
+use trial_workloads::Keys;
 
 use super::args::{Bench, setting};
 use crate::input::files;
@@ -31,6 +32,13 @@ const OF_CONNECTION: [&str; 3] = ["security.", "ssl.", "sasl."];
 pub enum Tool {
     Producer,
     Consumer,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum KeyDistribution {
+    None,
+    Range,
+    Random,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Args)]
@@ -58,6 +66,12 @@ pub struct PerfTestFlags {
     transaction_duration_ms: Option<u64>,
     #[arg(long, hide = true)]
     warmup_records: Option<u64>,
+    #[arg(long, hide = true, ignore_case = true, conflicts_with = "keys")]
+    key_distribution: Option<KeyDistribution>,
+    #[arg(long, hide = true, value_parser = clap::value_parser!(u64).range(1..))]
+    record_key_range: Option<u64>,
+    #[arg(long, hide = true, allow_negative_numbers = true)]
+    random_seed: Option<i64>,
 
     #[arg(long = "consumer.config", hide = true, value_name = "FILE", conflicts_with = "command_config")]
     consumer_file: Option<PathBuf>,
@@ -107,6 +121,20 @@ impl PerfTestFlags {
         Span::from_millis(self.timeout.unwrap_or(TIMEOUT_MS))
     }
 
+    /// Returns the keys that the line asks for.
+    pub fn keys(&self) -> Option<Keys> {
+        let seed = match self.key_distribution? {
+            KeyDistribution::None => return None,
+            KeyDistribution::Range => None,
+            KeyDistribution::Random => Some(self.seed()),
+        };
+        Some(Keys::Digits { keys: self.record_key_range?, seed })
+    }
+
+    fn seed(&self) -> u64 {
+        self.random_seed.unwrap_or(0).cast_unsigned()
+    }
+
     /// Returns a given flag that only the producer's tool has.
     fn producer_flag(&self) -> Option<&'static str> {
         first_given(&[
@@ -119,6 +147,9 @@ impl PerfTestFlags {
             ("--transactional-id", self.transactional_id.is_some()),
             ("--transaction-duration-ms", self.transaction_duration_ms.is_some()),
             ("--warmup-records", self.warmup_records.is_some()),
+            ("--key-distribution", self.key_distribution.is_some()),
+            ("--record-key-range", self.record_key_range.is_some()),
+            ("--random-seed", self.random_seed.is_some()),
         ])
     }
 
@@ -206,6 +237,12 @@ fn produce(bench: &mut Bench, flags: &PerfTestFlags) -> Result<()> {
     if let Some(flag) = flags.consumer_flag() {
         bail!("{flag} belongs to kafka-consumer-perf-test, and the rest of this line is the producer's");
     }
+    ensure!(
+        flags.key_distribution.is_some_and(|it| it != KeyDistribution::None)
+            == flags.record_key_range.is_some(),
+        "--record-key-range and --key-distribution range or random need each other"
+    );
+
     bench.producers.get_or_insert(1);
     bench.consumers.get_or_insert(0);
     match flags.throughput {
@@ -223,7 +260,7 @@ fn produce(bench: &mut Bench, flags: &PerfTestFlags) -> Result<()> {
     bench.values = match delimiter {
         _ if flags.payload_monotonic => ValueStyle::Counter,
         _ if flags.payload_file.is_some() => ValueStyle::Delimited(delimiter.unwrap_or("\n".to_owned())),
-        _ => ValueStyle::Letters,
+        _ => ValueStyle::Letters(flags.seed()),
     };
 
     let mut configs = decisive_in_file(bench);

@@ -8,6 +8,7 @@ use trial_bench::plan::{BenchPlan, BenchRequest, LoadOverrides};
 use trial_bench::question::{BenchQuestion, Count};
 use trial_bench::topics;
 use trial_node::Span;
+use trial_workloads::Keys;
 
 use super::args::Bench;
 use super::grid::{Grid, variant};
@@ -71,6 +72,7 @@ pub(super) fn overrides(bench: &Bench) -> Result<LoadOverrides> {
     consumer.extend(swept.consumer);
     Ok(LoadOverrides {
         replication_factor: bench.replication_factor,
+        headers: bench.headers.clone(),
         topic: properties(&bench.topic_config),
         producer,
         consumer,
@@ -104,10 +106,10 @@ pub(super) fn request(bench: &Bench) -> BenchRequest {
         rate: bench.rate,
         ramp: bench.ramp,
         burst: bench.burst,
-        size: bench.size,
+        size: bench.size.clone(),
         payload: bench.payload.clone(),
         random: bench.random,
-        keys: bench.keys,
+        keys: bench.perf_test.keys().or(bench.keys.map(Keys::Uniform)),
         topics: bench.topics,
         partitions: bench.partitions,
         producers: bench.producers,
@@ -133,6 +135,7 @@ fn reject_load_flags(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
         ("--burst", bench.burst.is_some()),
         ("--random", bench.random.is_some()),
         ("--keys", bench.keys.is_some()),
+        ("--key-distribution", bench.perf_test.keys().is_some()),
         ("--topics", bench.topics.is_some()),
         ("--partitions", bench.partitions.is_some()),
         ("--producers", bench.producers.is_some()),

@@ -72,7 +72,8 @@ fn machines(bench: &Bench, plan: &BenchPlan) -> Result<Machines> {
         cluster.config.entry("group.initial.rebalance.delay.ms".to_owned()).or_insert_with(|| "0".to_owned());
     }
     let zones = bench.zones.unwrap_or(racks.clamp(1, 9));
-    let miniature = bench.miniature || ((bench.codecs || plan.counts_only_bytes()) && !bench.no_reuse);
+    let needs_bytes = bench.no_reuse || !bench.headers.is_empty();
+    let miniature = bench.miniature || ((bench.codecs || plan.counts_only_bytes()) && !needs_bytes);
     let setup = Setup { zones, miniature, ..Setup::on(cluster, &fleet) };
     Ok(Machines { table, name: fleet.name, failed_check, setup })
 }

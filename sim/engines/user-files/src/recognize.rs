@@ -44,6 +44,7 @@ const FILES: &[(&str, Sign, Option<Witness>)] = &[
     ("report.html", PAGE, None),
     ("trial-summary.md", Starts("<!-- Written by Trial. -->\n"), None),
     ("recipe.json", Starts("{\n  \"scenario\": \""), Some(is_recipe)),
+    ("partitions.csv", Starts("run,name,workload,topic,partition,"), None),
     ("series.csv", Starts("from_ns,to_ns,sent_records,"), None),
     ("latency.csv", Starts("distribution,quantile_millionths,ns"), None),
     ("timeline.csv", Starts("at_ns,host,kind,what"), None),

@@ -167,6 +167,13 @@ pub enum Keys {
     Unique,
     /// Keys are drawn uniformly from a set of this size, at least 1.
     Uniform(u64),
+    /// Keys are numbers, which a benchmark writes in decimal digits, as `kafka-producer-perf-test` does.
+    Digits {
+        /// The number of keys, at least 1.
+        keys: u64,
+        /// The seed with which they are drawn. Without one, they come in turn.
+        seed: Option<u64>,
+    },
     /// Some keys are hotter than others.
     Skewed {
         /// The number of keys, at least 1.
@@ -179,28 +186,36 @@ pub enum Keys {
 
 /// A shared pool of pre-generated record values.
 #[derive(Clone, Debug)]
-pub struct Corpus(Arc<[Bytes]>);
+pub struct Corpus {
+    values: Arc<[Bytes]>,
+    bytes: u64,
+}
 
 impl Corpus {
     /// Creates a corpus from `values`, which must not be empty.
     pub fn new(values: Vec<Bytes>) -> Corpus {
         assert!(!values.is_empty(), "a corpus needs at least one value");
-        Corpus(values.into())
+        Corpus { bytes: values.iter().map(|value| value.len() as u64).sum(), values: values.into() }
     }
 
     /// Returns value `n`, wrapping around at the end.
     pub fn value(&self, n: u64) -> &Bytes {
-        &self.0[(n % self.0.len() as u64) as usize]
+        &self.values[(n % self.values.len() as u64) as usize]
     }
 
     /// Returns the number of values.
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.values.len()
+    }
+
+    /// The mean size of a value, rounded down.
+    pub fn mean_bytes(&self) -> u64 {
+        self.bytes / self.values.len() as u64
     }
 
     /// Always returns false.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.values.is_empty()
     }
 }
 

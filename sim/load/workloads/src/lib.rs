@@ -84,7 +84,7 @@ pub use share::{Job, OnFailure, ShareEntry, ShareWorkload};
 pub use skipped::SkippedRecord;
 pub use source::PollLoop;
 pub use steering::Steering;
-pub use stream::StreamWorkload;
+pub use stream::{Reuse, StreamWorkload};
 pub use timing::Lifetime;
 pub use value_size::ValueSize;
 pub use view::{

@@ -23,7 +23,24 @@ use super::view::{ClientView, ProducerView, TransactionView};
 /// The most records submitted between two polls of the producer.
 const AT_ONCE_MAX: u64 = 10_000;
 /// The budget for reusable batch templates across a workload's producers, in uncompressed bytes.
-const TEMPLATES_MAX: usize = 64 << 20;
+const TEMPLATES_MAX: u64 = 64 << 20;
+/// The least of that budget with [`Reuse::Most`].
+const TEMPLATES_MIN: u64 = 4 << 20;
+/// With [`Reuse::Most`], the budget grows by one part in this many of the records sent. Otherwise a run with small batches
+/// could send only the first few values of some long templates.
+const FRESH_PART: u64 = 64;
+
+/// The extent to which producers send encoded and compressed records again, in new batches. That needs records without keys
+/// and headers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reuse {
+    /// Each record is encoded, as a benchmark of codecs or of the clients' CPU needs.
+    Never,
+    /// Batches end where those of Kafka's producer would.
+    LikeKafka,
+    /// Batches have the mean size of those of Kafka's producer, and as few as possible differ. This takes the least CPU time.
+    Most,
+}
 
 /// Produces records at a given pace. The load is open-loop: a stalled producer does not shift the schedule.
 /// Meant for benchmarks rather than checkers, so it reports batches ([`Measure`]) and adds no id headers.
@@ -48,14 +65,15 @@ pub struct StreamWorkload {
     pub keys: Keys,
     /// The records' values.
     pub corpus: Corpus,
+    /// The names and values of each record's headers.
+    pub headers: Vec<(String, String)>,
     /// Kafka producer configs.
     pub config: SortedMap<String, String>,
     /// Enables transactions, each committed this long after it begins. Client `i` appends `-<i>` to the
     /// `transactional.id`, which defaults to `stream`.
     pub transaction: Option<Span>,
-    /// Encode and compress unkeyed records once, then resend them in new batches. Turn this off to benchmark
-    /// codecs or client CPU.
-    pub reuse: bool,
+    /// The extent to which records are encoded only once.
+    pub reuse: Reuse,
 }
 
 impl WorkloadConfig for StreamWorkload {
@@ -79,6 +97,11 @@ impl WorkloadConfig for StreamWorkload {
 }
 
 impl StreamWorkload {
+    /// Returns true if the records are only values, which the producer takes in bulk.
+    fn is_plain(&self) -> bool {
+        self.keys == Keys::None && self.headers.is_empty()
+    }
+
     /// Builds the producer config for client `index`.
     pub(super) fn producer_config(&self, index: u32) -> Result<ProducerConfig, OpenError> {
         self.share.check()?;
@@ -101,7 +124,7 @@ impl StreamWorkload {
 impl Keys {
     pub(super) fn check(self) -> Result<(), OpenError> {
         match self {
-            Keys::Uniform(0) | Keys::Skewed { keys: 0, .. } => {
+            Keys::Uniform(0) | Keys::Digits { keys: 0, .. } | Keys::Skewed { keys: 0, .. } => {
                 Err(invalid("keys", "must be at least 1".to_owned()))
             }
             Keys::Skewed { percent, .. } if !(51..=99).contains(&percent) => {
@@ -116,7 +139,8 @@ impl Keys {
         let key = match self {
             Keys::None => return None,
             Keys::Unique => n,
-            Keys::Uniform(keys) => rng.below(keys),
+            Keys::Uniform(keys) | Keys::Digits { keys, seed: Some(_) } => rng.below(keys),
+            Keys::Digits { keys, seed: None } => n % keys,
             Keys::Skewed { keys, percent } => skewed(keys, percent, rng),
         };
         Some(key.to_be_bytes())
@@ -217,8 +241,16 @@ impl RecordSource for RecordSeries<'_> {
     }
 
     fn reuse(&self) -> Option<usize> {
-        let StreamWorkload { share, reuse, .. } = &self.plan.workload;
-        reuse.then(|| TEMPLATES_MAX / share.of as usize)
+        let StreamWorkload { share, reuse, corpus, .. } = &self.plan.workload;
+        let bytes = match reuse {
+            Reuse::Never => return None,
+            Reuse::LikeKafka => TEMPLATES_MAX,
+            Reuse::Most => {
+                let records = (self.plan.global(self.next) / FRESH_PART).max(corpus.len() as u64);
+                records.saturating_mul(corpus.mean_bytes()).clamp(TEMPLATES_MIN, TEMPLATES_MAX)
+            }
+        };
+        Some(bytes as usize / share.of as usize)
     }
 }
 
@@ -232,6 +264,8 @@ pub(super) struct Stream {
     bootstrap: Vec<Endpoint>,
     producer: Producer,
     topic: TopicSlot,
+    /// Draws the keys, if they have a seed of their own.
+    key_rng: Option<Box<Rng>>,
     /// The number of the next record to submit.
     next: u64,
     /// Set if the producer could not accept that record yet. The application waits, as with Kafka's blocking
@@ -280,14 +314,17 @@ impl Stream {
     ) -> Result<Stream, OpenError> {
         let mut config = workload.producer_config(index)?;
         config.network.behavior = process.behavior;
+        config.holds_ratio = workload.reuse == Reuse::Most && workload.is_plain();
         let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
         let bootstrap = process.bootstrap.clone();
         let mut producer = Producer::new(config.clone(), client_id.clone(), bootstrap.clone())?;
         let topic = producer.topic(&workload.topic);
 
         let timetable = Timetable::new(&workload.pace, workload.start_at, index, workload.share.of);
+        let key_seed = if let Keys::Digits { seed, .. } = workload.keys { seed } else { None };
         Ok(Stream {
             number,
+            key_rng: key_seed.map(|seed| Box::new(Rng::named(seed, &format!("keys {index}")))),
             next: timetable.as_ref().map_or(0, |timetable| timetable.first_from(from)),
             plan: StreamSchedule { workload: workload.clone(), timetable, index: index.into() },
             stop_at: timeout::first([workload.stop_at, process.stop_at]),
@@ -419,10 +456,10 @@ impl Stream {
         timeout::first([others, records])
     }
 
-    /// Returns true if each record must be submitted on time, because it is keyed and could go to any
-    /// partition, or because it starts a transaction.
+    /// Returns true if each record must be submitted on time, because it has a key or headers, or because it starts a
+    /// transaction.
     fn makes_one_by_one(&self) -> bool {
-        self.plan.workload.keys != Keys::None || self.transaction.is_some_and(|open| open.since.is_none())
+        !self.plan.workload.is_plain() || self.transaction.is_some_and(|open| open.since.is_none())
     }
 
     /// Returns true if the transaction state allows sending.
@@ -505,7 +542,7 @@ impl Stream {
     fn send(&mut self, now: Now, free_since: Time, end: u64, io: &mut Io<'_>) -> (u64, Option<SendError>) {
         let Stream { plan, next, .. } = self;
         let blocked = self.blocked.take();
-        if plan.workload.keys == Keys::None {
+        if plan.workload.is_plain() {
             let end = if blocked.is_some() { *next + 1 } else { end.min(*next + AT_ONCE_MAX) };
             let intended = blocked.map_or(now.mono, |blocked| blocked.since);
             let supply = RecordSeries { plan, next: *next, free_since, now: intended };
@@ -517,14 +554,19 @@ impl Stream {
         }
 
         let global = plan.global(*next);
-        let key = blocked.map_or_else(|| plan.workload.keys.key(global, io.rng), |blocked| blocked.key);
+        let rng = self.key_rng.as_deref_mut().unwrap_or(io.rng);
+        let key = blocked.map_or_else(|| plan.workload.keys.key(global, rng), |blocked| blocked.key);
+        let has_digits = matches!(plan.workload.keys, Keys::Digits { .. });
+        let digits = key.filter(|_| has_digits).map(|key| u64::from_be_bytes(key).to_string());
+
+        let headers = plan.workload.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_bytes()));
         let since = blocked.map_or(now.mono, |blocked| blocked.since);
         let record = ProducerRecord {
             timestamp: now.wall_ms,
-            key: key.as_ref().map(<[u8; 8]>::as_slice),
+            key: digits.as_deref().map(str::as_bytes).or(key.as_ref().map(<[u8; 8]>::as_slice)),
             value: Some(plan.workload.corpus.value(global)),
             partition: None,
-            headers: &[],
+            headers: &Vec::from_iter(headers),
             token: if plan.timetable.is_some() { *next } else { since.0 },
         };
         match self.producer.send(now, io, self.topic, &record) {

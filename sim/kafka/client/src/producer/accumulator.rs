@@ -232,7 +232,7 @@ impl Accumulator {
             self.topics.push(TopicQueues {
                 queues: Queues::default(),
                 sticky: StickyPartitioner::default(),
-                ratio: CompressionRatio::of(self.config.compression.codec),
+                ratio: CompressionRatio::of(self.config.compression.codec).held(self.config.holds_ratio),
             });
         }
         let queues = &mut self.topics[topic.0];

@@ -15,6 +15,8 @@ pub(super) use fill::{AppendError, Limits, bound};
 
 /// The most buffers kept for reuse.
 const SPARES_MAX: usize = 8;
+/// The least by which an estimate of the compression ratio worsens once it was too hopeful.
+const SETBACK_PERMILLE: usize = 50;
 
 /// A batch's producer id, epoch and base sequence (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -302,6 +304,7 @@ pub(super) fn sequence_precedes(one: i32, other: i32) -> bool {
 pub(super) struct CompressionRatio {
     permille: usize,
     compressed: bool,
+    is_held: bool,
 }
 
 impl Default for CompressionRatio {
@@ -312,7 +315,13 @@ impl Default for CompressionRatio {
 
 impl CompressionRatio {
     pub fn of(compression: Compression) -> CompressionRatio {
-        CompressionRatio { permille: 1_000, compressed: compression != Compression::None }
+        CompressionRatio { permille: 1_000, compressed: compression != Compression::None, is_held: false }
+    }
+
+    /// On steady data, Kafka's estimate ends up circling within one setback above the true ratio. A held one goes to the middle
+    /// of that band at once, and stays until the data leaves it. A template is then compressed at only one length.
+    pub fn held(self, is_held: bool) -> CompressionRatio {
+        CompressionRatio { is_held, ..self }
     }
 
     fn estimate(&self, uncompressed: usize) -> usize {
@@ -330,8 +339,15 @@ impl CompressionRatio {
         }
         let records = uncompressed.saturating_sub(batch::HEADER_LEN).max(1);
         let observed = compressed.saturating_sub(batch::HEADER_LEN) * 1_000 / records;
+        if self.is_held {
+            if !(observed..=observed + SETBACK_PERMILLE).contains(&self.permille) {
+                self.permille = observed + SETBACK_PERMILLE / 2;
+            }
+            return;
+        }
+
         self.permille = if observed > self.permille {
-            observed.max(self.permille + 50)
+            observed.max(self.permille + SETBACK_PERMILLE)
         } else {
             observed.max(self.permille.saturating_sub(5))
         };
@@ -364,5 +380,15 @@ mod tests {
         assert_eq!(ratio.estimate(10_061), 61 + 5_000 * 105 / 100);
         ratio.observe(10_061, 9_061);
         assert_eq!(ratio.permille, 900);
+    }
+
+    #[test]
+    fn a_held_estimate_moves_only_when_the_data_leaves_its_band() {
+        let mut ratio = CompressionRatio::of(Compression::Zstd).held(true);
+        let estimates = [2_000, 2_200, 1_800, 2_300, 1_000].map(|compressed| {
+            ratio.observe(10_061, compressed + 61);
+            ratio.permille
+        });
+        assert_eq!(estimates, [225, 225, 225, 255, 125]);
     }
 }

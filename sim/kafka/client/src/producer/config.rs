@@ -42,6 +42,8 @@ pub struct ProducerConfig {
     pub delivery_timeout: Span,
     /// `compression.type`.
     pub compression: CodecLevel,
+    /// True to estimate the compression ratio so that the same records always fill a batch. Kafka has no such config.
+    pub holds_ratio: bool,
     /// `transactional.id`: enables transactions (KIP-98).
     pub transactional_id: Option<StrBytes>,
     /// `transaction.timeout.ms`: the coordinator aborts a transaction that is open for longer.
@@ -67,6 +69,7 @@ impl Default for ProducerConfig {
             max_request_size: 1 << 20,
             delivery_timeout: Span::from_secs(120),
             compression: Compression::None.into(),
+            holds_ratio: false,
             transactional_id: None,
             transaction_timeout: Span::from_secs(60),
         }

@@ -19,7 +19,8 @@ fn stream(pace: Pace, config: &[(&str, &str)]) -> StreamWorkload {
         corpus: Corpus::new(vec![Bytes::from_static(&[7; 100]), Bytes::from_static(&[8; 50])]),
         config: properties(config),
         transaction: None,
-        reuse: false,
+        headers: Vec::new(),
+        reuse: Reuse::Never,
     }
 }
 
@@ -205,4 +206,72 @@ fn drain_reads_every_batch_once() {
         let backlog: Option<u64> = view.consumers.iter().map(ConsumerView::backlog).sum();
         assert_eq!(backlog, Some(0));
     }
+}
+
+/// Runs a stream to its end, and returns the batches that it sent.
+fn batches(plan: StreamWorkload) -> Vec<trial_wire::Batch> {
+    let mut bench = bench(serving(), vec![Arc::new(plan)]);
+    bench.run_until(seconds(20));
+    assert!(bench.machine.is_done());
+
+    let mut batches = Vec::new();
+    for (_, _, request) in &bench.world.sent {
+        if let trial_wire::RequestKind::Produce(produce) = &*request.body {
+            let partitions = produce.topic_data.iter().flat_map(|topic| &topic.partition_data);
+            batches.extend(
+                partitions
+                    .flat_map(|data| trial_wire::Batches::new(data.records.clone().unwrap()))
+                    .map(Result::unwrap),
+            );
+        }
+    }
+    batches
+}
+
+#[test]
+fn every_record_has_the_headers() {
+    let headers = vec![("trace".to_owned(), "a b".to_owned()), ("empty".to_owned(), String::new())];
+    let plan =
+        StreamWorkload { headers, records: Some(50), reuse: Reuse::Most, ..stream(Pace::Unlimited, &[]) };
+    let records = Vec::from_iter(batches(plan).iter().flat_map(|batch| batch.records(usize::MAX).unwrap()));
+
+    let expected = [("trace".into(), Some("a b".into())), ("empty".into(), Some(Bytes::new()))];
+    assert_eq!(records.len(), 50);
+    assert!(records.iter().all(|record| record.key.is_none() && record.headers == expected), "{records:?}");
+}
+
+#[test]
+fn numbered_keys_are_digits_that_come_in_turn_or_from_their_seed() {
+    let keys = |seed| {
+        let plan = stream(Pace::Steady(Rate::per_second(10)), &[]);
+        let plan = StreamWorkload { keys: Keys::Digits { keys: 11, seed }, records: Some(13), ..plan };
+        let records = batches(plan).into_iter().flat_map(|batch| batch.records(usize::MAX).unwrap());
+        Vec::from_iter(records.map(|record| String::from_utf8(record.key.unwrap().to_vec()).unwrap()))
+            .join(" ")
+    };
+    assert_eq!(keys(None), "0 1 2 3 4 5 6 7 8 9 10 0 1");
+    assert_eq!(keys(Some(1)), keys(Some(1)));
+    assert_ne!(keys(Some(1)), keys(Some(2)));
+}
+
+#[test]
+fn the_fullest_reuse_compresses_few_batches_of_the_usual_size() {
+    let mut rng = trial_node::Rng::named(1, "values");
+    let value = |_| {
+        let mut value = vec![0; 1_000];
+        rng.fill(&mut value[..400]);
+        Bytes::from(value)
+    };
+    let corpus = Corpus::new((0..1_009).map(value).collect());
+    let config = [("compression.type", "lz4"), ("batch.size", "200000"), ("buffer.memory", "2000000")];
+
+    let [usual, fullest] = [Reuse::LikeKafka, Reuse::Most].map(|reuse| {
+        let plan = stream(Pace::Unlimited, &config);
+        let sent = batches(StreamWorkload { corpus: corpus.clone(), records: Some(90_000), reuse, ..plan });
+        let bodies = sent.iter().map(|batch| crc32c::crc32c(&batch.bytes()[trial_wire::batch::HEADER_LEN..]));
+        let late_bytes: usize = sent.iter().rev().skip(20).take(50).map(|batch| batch.header().size).sum();
+        (trial_sorted::SortedSet::from_iter(bodies).len(), late_bytes / 50)
+    });
+    assert!(fullest.0 * 5 < usual.0, "{fullest:?} {usual:?}");
+    assert!(fullest.1.abs_diff(usual.1) < usual.1 / 20, "{fullest:?} {usual:?}");
 }

@@ -215,7 +215,7 @@ proptest! {
             config,
             corpus: Corpus::new(corpus),
             stop_at: Some(seconds(1) + Span::from_millis(200)),
-            reuse,
+            reuse: if reuse { Reuse::LikeKafka } else { Reuse::Never },
             ..stream(Pace::Steady(case.rate), &[])
         };
         let mut quick = bench(cluster.clone(), vec![Arc::new(plan.clone())]);
