@@ -5,6 +5,8 @@ use trial_scenarios::corpus::SizeMix;
 use trial_text::quantity::{parse_bandwidth, parse_bytes, parse_rate, parse_span};
 use trial_workloads::{Rate, ValueSize};
 
+use crate::plan::VALUE_BYTES_MAX;
+
 const RATE: &str = "a rate such as 50000/s, 200k/s, 1.5M/s or 3000/min";
 const SIZE: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";
 const SIZES: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024), a range such as \
@@ -77,11 +79,14 @@ pub fn sizes(text: &str) -> Result<SizeMix, String> {
         };
         let weight =
             weight.ok_or_else(|| wrong(part, "a size with a whole number as its weight, such as 1kB:30"))?;
-        // A size past the limit is refused where that limit is known.
+        // A single size past the limit is refused where that limit is known.
         let one = size(range).map(|bytes| u32::try_from(bytes).unwrap_or(u32::MAX));
         let one = one.map(|bytes| ValueSize { min: bytes, max: bytes });
         let range =
             one.or_else(|_| ValueSize::try_from(range.trim().to_owned()).map_err(|_| wrong(range, SIZES)))?;
+        if range.max > VALUE_BYTES_MAX && text.contains(':') {
+            return Err("each size must be from 1 byte to 1 MB".to_owned());
+        }
         ranges.push((range, weight));
     }
     SizeMix::new(ranges)

@@ -81,6 +81,7 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
         varied: Default::default(),
         cost: None,
         probe: None,
+        pauses: None,
     };
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),

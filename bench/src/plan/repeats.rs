@@ -147,7 +147,7 @@ mod tests {
         assert_eq!(wanted(32, "zstd", plain()), None);
         assert_eq!(wanted(10, "none", plain()), None);
         assert_eq!(wanted(10, "zstd", BenchRequest { rate: Some(Rate::per_second(8)), ..plain() }), None);
-        assert_eq!(wanted(32, "zstd", BenchRequest { keys: Some(99), ..plain() }), Some(384));
+        assert_eq!(wanted(32, "zstd", BenchRequest { keys: Some(Keys::Uniform(99)), ..plain() }), Some(384));
 
         let variant = |bytes: &str| Variant {
             producer: [("batch.size".into(), bytes.into())].into(),

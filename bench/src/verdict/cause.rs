@@ -17,6 +17,8 @@ const SLOW_NS: u64 = 50 * MS;
 const SPIKE_FACTOR: u64 = 4;
 /// Pauses of one part in this many of a measurement can cost a run its rate.
 const PAUSED_PART: u64 = 100;
+/// From this share of a measurement on, pauses spoil any figure.
+const MOSTLY_PAUSED: f64 = 0.25;
 /// A leader that answers this many times as slowly as all others stands out.
 const SLOW_LEADER_FACTOR: u64 = 3;
 /// It must also be slower by this much, since shorter times are within the jitter of a busy machine.
@@ -120,7 +122,8 @@ fn unarrived(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
 
 /// Names what limits a run's throughput, or says that this was not measured.
 pub(super) fn limit(record: &BenchRecord, run: &BenchRun) -> Cause {
-    if let Some(cause) = saturated(record, run).or_else(|| paused(record, run)).or_else(|| slow_leader(run)) {
+    let of_leader = || slow_leader(run).filter(|_| !are_consumers_behind(run));
+    if let Some(cause) = saturated(record, run).or_else(|| paused(record, run)).or_else(of_leader) {
         return cause;
     }
     if let Some(cause) = run.probe.and_then(|probe| super::real_limit::of(run, probe)) {
@@ -196,20 +199,26 @@ fn load_generator(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
 
 /// Returns the load generator's pauses, if they are long enough to explain the run's latency, or that it fell short.
 pub(super) fn telling_pauses(run: &BenchRun) -> Option<Pauses> {
-    let pauses = run.pauses?;
-    let is_telling = if run.state == RunState::Overloaded {
+    let pauses = run.pauses.filter(|pauses| pauses.total_ns >= run.measured_ns / PAUSED_PART)?;
+    let paused_share = pauses.total_ns as f64 / run.measured_ns.max(1) as f64;
+    if paused_share >= MOSTLY_PAUSED {
+        return Some(pauses);
+    }
+
+    if run.state == RunState::Overloaded {
+        let offered = run.offered_per_s()? * run.measured_ns as f64 / 1e9;
+        let lag = |load: &LoadResult| load.groups.iter().map(|group| group.lag).max().unwrap_or(0);
+        let done: f64 =
+            run.loads.iter().map(|load| load.acked_records.saturating_sub(lag(load)) as f64).sum();
         // They explain no more than twice their share of the records.
-        let offered = run.offered_per_s().unwrap_or(0.0) * run.measured_ns as f64 / 1e9;
-        let missing =
-            1.0 - run.loads.iter().map(|load| load.acked_records as f64).sum::<f64>() / offered.max(1.0);
-        pauses.total_ns >= run.measured_ns / PAUSED_PART
-            && 2.0 * pauses.total_ns as f64 >= missing * run.measured_ns as f64
-    } else {
-        let groups = run.loads.iter().flat_map(|load| &load.groups).map(|group| &group.end_to_end);
-        let tail_ns = run.loads.iter().map(|load| &load.produce).chain(groups).map(tail).max()?;
-        tail_ns >= SLOW_NS && pauses.longest_ns >= tail_ns / 2
-    };
-    is_telling.then_some(pauses)
+        return (2.0 * paused_share >= 1.0 - done / offered).then_some(pauses);
+    }
+
+    // They delay few records, and so explain only a tail that is far from the median.
+    let groups = run.loads.iter().flat_map(|load| &load.groups).map(|group| &group.end_to_end);
+    let worst = run.loads.iter().map(|load| &load.produce).chain(groups).max_by_key(|it| tail(it))?;
+    let tail_min_ns = SLOW_NS.max(SPIKE_FACTOR * worst.at_quantile(0.5));
+    (tail_min_ns..=2 * pauses.longest_ns).contains(&tail(worst)).then_some(pauses)
 }
 
 fn paused(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {

@@ -280,9 +280,35 @@ fn a_pause_of_the_generator_is_the_cause_only_if_it_is_long_enough() {
         said(&record(vec![BenchRun { pauses, ..run }], "5"), BenchQuestion::Latency)
             .contains("itself was paused")
     };
-    assert_eq!([400, 60].map(|ms| is_blamed(run(500, 450), ms)), [true, false]);
-    assert_eq!([400, 60].map(|ms| is_blamed(overloaded(), ms)), [true, false]);
-    assert!(!is_blamed(run(4, 3), 60));
+    let mut spiked = run(4, 3);
+    spiked.loads[0].produce.record_n(200 * MS, 100);
+    assert_eq!([200, 60].map(|ms| is_blamed(spiked.clone(), ms)), [true, false]);
+    assert!(
+        !is_blamed(BenchRun { measured_ns: 40_000 * MS, ..spiked }, 200),
+        "too few records met the pause"
+    );
+    assert_eq!([run(4, 3), run(200, 150)].map(|steady| is_blamed(steady, 200)), [false, false]);
+
+    let short_by = |records: u64, lag: u64, offered_per_1000_s| {
+        let mut run = BenchRun { state: RunState::Overloaded, ..run(900, 800) };
+        let group = GroupResult {
+            name: String::new(),
+            read_records: 0,
+            batch_bytes: 0,
+            lag,
+            end_to_end: Histogram::default(),
+        };
+        run.loads[0] = LoadResult {
+            acked_records: 1_000 - records,
+            groups: vec![group],
+            offered_per_1000_s,
+            ..run.loads[0].clone()
+        };
+        is_blamed(run, 100)
+    };
+    let rate = Some(1_000_000);
+    assert!(short_by(100, 0, rate));
+    assert_eq!([short_by(500, 0, rate), short_by(0, 500, rate), short_by(0, 0, None)], [false; 3]);
 }
 
 #[test]

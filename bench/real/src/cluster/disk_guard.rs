@@ -75,10 +75,13 @@ mod tests {
 
     /// Writes 25 bytes to two replicas in each interval. Returns the interval after which the guard stops that.
     fn stops_after(mut answers: impl Iterator<Item = u64>) -> Option<u32> {
-        let loads =
-            BenchPlan::of_flags(&BenchRequest { brokers: 2, size: Some(10), ..BenchRequest::default() })
-                .unwrap()
-                .loads;
+        let loads = BenchPlan::of_flags(&BenchRequest {
+            brokers: 2,
+            size: trial_bench::amounts::sizes("10").ok(),
+            ..BenchRequest::default()
+        })
+        .unwrap()
+        .loads;
         let (mut progress, mut ask) = (Unattended, || answers.next());
         let mut guard = DiskGuard::new(&mut progress, &loads, &mut ask);
         (1..100).find(|_| {

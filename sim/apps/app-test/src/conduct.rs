@@ -81,8 +81,8 @@ pub(crate) struct Conduct {
     pub reads_uncommitted: bool,
     /// True if it wrote with `acks` 0 or 1.
     pub has_weak_acks: bool,
-    /// True if it wrote with `acks` 0.
-    pub has_no_acks: bool,
+    /// The topics to which it wrote with `acks` 0.
+    pub topics_without_acks: SortedSet<String>,
     pub has_writes_without_idempotence: bool,
     /// True if it sent offsets to a transaction without its generation in the group.
     pub has_unfenced_offsets: bool,
@@ -436,7 +436,6 @@ impl Conduct {
         self.largest_batches[0] = self.largest_batches[0].max(all.map(|it| it.len()).sum());
 
         self.has_weak_acks |= produce.acks != -1;
-        self.has_no_acks |= produce.acks == 0;
         for topic in &produce.topic_data {
             let batches = topic.partition_data.iter().filter_map(|partition| partition.records.as_ref());
             let mut headers = batches.filter_map(|records| Batch::peek(records).ok());
@@ -445,6 +444,9 @@ impl Conduct {
             let name = self.name(&topic.name, topic.topic_id).to_owned();
             if let Some(partition) = topic.partition_data.first() {
                 self.latest_partitions.insert(name.clone(), partition.index);
+            }
+            if produce.acks == 0 {
+                self.topics_without_acks.insert(name.clone());
             }
             self.wrote(ApiKey::Produce, Some(name));
         }

@@ -57,7 +57,7 @@ pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
         // Several faults struck, so the requests of the whole try do not tell which mistake mattered.
         Script::AsWritten => None,
         Script::Chain(_) if gravest == HarmKind::Lost && evidence.seen.hazard == Some(Hazard::Loss) => {
-            Some(if evidence.conduct.has_no_acks { Mistake::NoAcks } else { Mistake::EarlyCommit })
+            Some(if evidence.writes_without_acks() { Mistake::NoAcks } else { Mistake::EarlyCommit })
         }
         Script::Chain(chain) => of_failed_service(evidence, chain, gravest),
         _ if matches!(gravest, HarmKind::Lost | HarmKind::Partial) => of_loss(evidence, gravest),
@@ -145,7 +145,7 @@ fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
             Mistake::WeakAcks
         }
         Script::RefuseWrites(..) | Script::KillWhileRefused(..) | Script::CloseAfter(_)
-            if conduct.has_no_acks =>
+            if evidence.writes_without_acks() =>
         {
             Mistake::NoAcks
         }
@@ -169,7 +169,7 @@ fn of_loss(evidence: &Evidence<'_>, kind: HarmKind) -> Option<Mistake> {
             None => Mistake::DropsRefusedWrite,
         },
         // Without acks, there is no confirmation for which the commit could wait. It may also have been on its way at the kill.
-        _ if conduct.has_no_acks
+        _ if evidence.writes_without_acks()
             && (was_committed == Some(true) || evidence.origin_of_loss() == Some(Origin::Commit)) =>
         {
             Mistake::NoAcks
@@ -272,6 +272,15 @@ impl Evidence<'_> {
     /// Returns true if one and the same process aborted a transaction and wrote more.
     fn went_on_after_abort(&self) -> bool {
         self.conduct.aborts > 0 && !self.has_restarted()
+    }
+
+    /// Returns true if it writes with `acks=0` where that can lose a result, and not only to a side topic.
+    fn writes_without_acks(&self) -> bool {
+        let feeds_another = self.plan.apps.len() > 1;
+        self.conduct
+            .topics_without_acks
+            .iter()
+            .any(|topic| feeds_another || self.plan.sink.topics.contains(topic))
     }
 
     fn has_restarted(&self) -> bool {

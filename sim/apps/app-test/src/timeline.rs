@@ -121,7 +121,7 @@ pub(crate) enum Fact {
     Uses(&'static str),
     Aborts,
     AcksOne,
-    AcksZero,
+    AcksZero(&'static str),
     NotIdempotent,
     Unfenced,
     SeesAborted,
@@ -410,7 +410,7 @@ impl State {
             }
             Fact::Aborts => conduct.aborts += 1,
             Fact::AcksOne => conduct.has_weak_acks = true,
-            Fact::AcksZero => conduct.has_no_acks = true,
+            Fact::AcksZero(topic) => conduct.topics_without_acks.extend([topic.to_owned()]),
             Fact::NotIdempotent => conduct.has_writes_without_idempotence = true,
             Fact::Unfenced => conduct.has_unfenced_offsets = true,
             Fact::SeesAborted => conduct.reads_uncommitted = true,

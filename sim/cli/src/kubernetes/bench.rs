@@ -50,6 +50,10 @@ pub struct BenchWork {
 /// Describes the Job of this process's command line.
 fn spec(bench: &Bench) -> Result<JobSpec> {
     let words = Vec::from_iter(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
+    ensure!(
+        bench.headers.is_empty(),
+        "--header: its value would stand in a manifest; use --shard with --leader in place of --on"
+    );
     let configs = [&bench.producer_config, &bench.consumer_config, &bench.topic_config].into_iter().flatten();
     let mut names = configs.map(|(name, _)| name).chain(bench.sweep.iter().map(|(name, _)| name));
     ensure!(

@@ -40,14 +40,6 @@ impl ClusterArgs {
         Ok(())
     }
 
-    /// Tunes a cluster for tests. That is not for one in a data folder, whose transactional ids would move if the number of
-    /// partitions changed.
-    pub(super) fn quickened(&self, scenario: Scenario) -> Result<Scenario> {
-        let brokers = self.brokers.unwrap_or(scenario.cluster.nodes);
-        let configs = quick_configs(brokers, scenario.behavior().kafka());
-        Ok(scenario.with_settings(&parsed(&as_settings(&configs))?)?)
-    }
-
     /// Applies the flags. A cluster that `is_bare` comes from no file, so its replicas follow its size.
     pub(super) fn apply(
         &self,
@@ -104,6 +96,22 @@ impl ClusterArgs {
         }
         Ok(file.to_string())
     }
+}
+
+/// Writes the defaults of a served cluster into the scenario, so that a recording has them. One that lacks them began cold.
+pub(super) fn with_defaults(scenario: Scenario, is_for_tests: bool) -> Result<Scenario> {
+    let mut settings = Vec::new();
+    if is_for_tests {
+        let mut configs = quick_configs(scenario.cluster.nodes, scenario.behavior().kafka());
+        configs.retain(|(name, _)| !scenario.cluster.config.contains_key(*name));
+        settings = as_settings(&configs);
+    }
+
+    for cluster in scenario.each_cluster().map(|it| &it.cluster).filter(|it| it.warm.is_none()) {
+        let name = cluster.name.as_ref().map(|name| format!(".{name}")).unwrap_or_default();
+        settings.push(format!("cluster{name}.warm=true"));
+    }
+    if settings.is_empty() { Ok(scenario) } else { Ok(scenario.with_settings(&parsed(&settings)?)?) }
 }
 
 /// Lists the settings with which fewer than three brokers can hold all topics, Kafka's own included.

@@ -27,7 +27,7 @@ use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, ReadScenario, Run, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{Cluster, RemovedFaults, Scenario};
+use trial_scenarios::{RemovedFaults, Scenario};
 use trial_serve::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
@@ -196,14 +196,11 @@ fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
     let read = |text: &str| Ok(Scenario::to_serve_as(args.options.changes.kafka, &path, text)?);
     let written = served::with_registry_version(args.registry_version.as_ref(), &text, &read)?;
-    let written = if args.scenario.is_none() && args.data_dir.is_none() {
-        args.cluster.quickened(written)?
-    } else {
-        written
-    };
     let written = args.cluster.apply(written, args.scenario.is_none(), &read)?;
     let written = with_allowances(written, &args.options.changes.allow)?;
-    let written = warm_by_default(written)?;
+    // In a data folder, transactional ids would move if their topic's configured partitions changed.
+    let is_for_tests = args.scenario.is_none() && args.data_dir.is_none();
+    let written = cluster::with_defaults(written, is_for_tests)?;
     ensure!(
         args.connect_files.is_some() || file_relay(&written).is_none(),
         "{path}: remove [connect_files], and name the folder with --connect-files DIR"
@@ -250,18 +247,6 @@ fn spec(args: &ServeArgs, source: &ServedText) -> Result<(RunSpec, Scenario)> {
         },
         written,
     ))
-}
-
-/// Writes the default into the scenario, so that a recording has it. A recording without it began cold.
-fn warm_by_default(scenario: Scenario) -> Result<Scenario> {
-    let mut settings = Vec::new();
-    for Cluster { name, warm, .. } in scenario.each_cluster().map(|it| &it.cluster) {
-        if warm.is_none() {
-            let place = name.as_ref().map_or_else(|| "cluster".to_owned(), |name| format!("cluster.{name}"));
-            settings.push(format!("{place}.warm=true").parse()?);
-        }
-    }
-    if settings.is_empty() { Ok(scenario) } else { Ok(scenario.with_settings(&settings)?) }
 }
 
 /// Writes the names in `--allow` into the scenario, so that a recording has them.

@@ -23,8 +23,9 @@ pub(super) fn print(bench: &Bench, next: &NextBench) {
 
     let command = format!("{}{}", program(), shell_words(&changed(std::env::args_os().skip(1), next)));
     let configs = [&bench.producer_config, &bench.consumer_config, &bench.topic_config, &bench.broker_config];
-    let has_secret =
-        bench.rabbitmq.is_some() || configs.into_iter().flatten().any(|(name, _)| is_secret(name));
+    let has_secret = bench.rabbitmq.is_some()
+        || !bench.headers.is_empty()
+        || configs.into_iter().flatten().any(|(name, _)| is_secret(name));
     let NextBench { flag, value, purpose } = next;
     match value {
         _ if !has_secret && is_harmless(&command) => {

@@ -189,13 +189,18 @@ pub enum Keys {
 pub struct Corpus {
     values: Arc<[Bytes]>,
     bytes: u64,
+    spread_bytes: u64,
 }
 
 impl Corpus {
     /// Creates a corpus from `values`, which must not be empty.
     pub fn new(values: Vec<Bytes>) -> Corpus {
         assert!(!values.is_empty(), "a corpus needs at least one value");
-        Corpus { bytes: values.iter().map(|value| value.len() as u64).sum(), values: values.into() }
+        let sizes = || values.iter().map(|value| value.len() as u64);
+        let bytes: u64 = sizes().sum();
+        let squares: u128 = sizes().map(|size| u128::from(size * size)).sum();
+        let spread_bytes = (squares / u128::from(bytes.max(1))) as u64 - bytes / values.len() as u64;
+        Corpus { values: values.into(), bytes, spread_bytes }
     }
 
     /// Returns value `n`, wrapping around at the end.
@@ -211,6 +216,11 @@ impl Corpus {
     /// The mean size of a value, rounded down.
     pub fn mean_bytes(&self) -> u64 {
         self.bytes / self.values.len() as u64
+    }
+
+    /// The variance of the sizes, divided by their mean.
+    pub fn spread_bytes(&self) -> u64 {
+        self.spread_bytes
     }
 
     /// Always returns false.

@@ -29,6 +29,8 @@ const TEMPLATES_MIN: u64 = 4 << 20;
 /// With [`Reuse::Most`], the budget grows by one part in this many of the records sent. Otherwise a run with small batches
 /// could send only the first few values of some long templates.
 const FRESH_PART: u64 = 64;
+/// With this [`Corpus::spread_bytes`], the mean size in the smallest budget has a standard error of 2 %.
+const ALIKE_SPREAD_MAX: u64 = TEMPLATES_MIN / 2_500;
 
 /// The extent to which producers send encoded and compressed records again, in new batches. That needs records without keys
 /// and headers.
@@ -244,13 +246,17 @@ impl RecordSource for RecordSeries<'_> {
         let StreamWorkload { share, reuse, corpus, .. } = &self.plan.workload;
         let bytes = match reuse {
             Reuse::Never => return None,
-            Reuse::LikeKafka => TEMPLATES_MAX,
-            Reuse::Most => {
+            Reuse::Most if self.has_alike_values() => {
                 let records = (self.plan.global(self.next) / FRESH_PART).max(corpus.len() as u64);
                 records.saturating_mul(corpus.mean_bytes()).clamp(TEMPLATES_MIN, TEMPLATES_MAX)
             }
+            Reuse::Most | Reuse::LikeKafka => TEMPLATES_MAX,
         };
         Some(bytes as usize / share.of as usize)
+    }
+
+    fn has_alike_values(&self) -> bool {
+        self.plan.workload.corpus.spread_bytes() <= ALIKE_SPREAD_MAX
     }
 }
 

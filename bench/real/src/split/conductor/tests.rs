@@ -76,7 +76,11 @@ impl Parts for Scripted {
 }
 
 fn small_load() -> Vec<Load> {
-    let request = BenchRequest { partitions: Some(1), size: Some(10), ..BenchRequest::default() };
+    let request = BenchRequest {
+        partitions: Some(1),
+        size: trial_bench::amounts::sizes("10").ok(),
+        ..BenchRequest::default()
+    };
     BenchPlan::of_flags(&request).unwrap().loads
 }
 
@@ -168,7 +172,7 @@ fn a_ramp_waits_for_an_acknowledgement_and_for_consumers_if_it_has_some() {
     let intervals = |(consumers, silence)| {
         let request = BenchRequest {
             partitions: Some(1),
-            size: Some(10),
+            size: trial_bench::amounts::sizes("10").ok(),
             consumers: Some(consumers),
             ramp: Some((Rate::per_second(300), Rate::per_second(300))),
             duration: Some(TIMING.measured),

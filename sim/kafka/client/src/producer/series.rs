@@ -30,6 +30,9 @@ pub trait RecordSource {
 
     /// Returns the byte budget for reusing encoded records, or `None` to encode each one afresh.
     fn reuse(&self) -> Option<usize>;
+
+    /// Returns true if other values may stand in for those that are due, once that budget is spent.
+    fn has_alike_values(&self) -> bool;
 }
 
 /// Converts `at` to wall-clock ms, assuming the clock has not jumped since.
@@ -87,28 +90,33 @@ impl Templates {
         }
     }
 
-    /// Returns the template for a batch that starts at value `place`. Once the templates reach `limit` bytes,
-    /// cycles through the existing ones instead of adding more.
-    pub fn choose(&mut self, topic: TopicSlot, place: u64, limit: usize) -> TemplateId {
+    /// Returns the template for a batch that starts at value `place`. Once the templates have spent their budget,
+    /// it cycles through the existing ones if the values are alike, and otherwise has none.
+    pub fn choose(&mut self, topic: TopicSlot, place: u64, series: &dyn RecordSource) -> Option<TemplateId> {
+        let limit = series.reuse()?;
         let wanted = (topic, place);
         if let Some(id) = self.by_place.get(&wanted) {
             self.last = wanted;
-            return *id;
+            return Some(*id);
         }
+        if self.size >= limit && !series.has_alike_values() {
+            return None;
+        }
+
         let of_topic = (topic, 0)..=(topic, u64::MAX);
         if self.size >= limit {
             let mut after_last = self.by_place.range((Bound::Excluded(self.last), Bound::Unbounded));
             let next = after_last.next().filter(|((of, _), _)| *of == topic);
             if let Some((next, id)) = next.or_else(|| self.by_place.range(of_topic).next()) {
                 self.last = *next;
-                return *id;
+                return Some(*id);
             }
         }
         self.last = wanted;
         let id = TemplateId(self.templates.len());
         self.templates.push(PlacedTemplate { place, template: Template::new(self.compression) });
         self.by_place.insert(wanted, id);
-        id
+        Some(id)
     }
 
     /// Returns the index of the template's first value.

@@ -275,3 +275,13 @@ fn the_fullest_reuse_compresses_few_batches_of_the_usual_size() {
     assert!(fullest.0 * 5 < usual.0, "{fullest:?} {usual:?}");
     assert!(fullest.1.abs_diff(usual.1) < usual.1 / 20, "{fullest:?} {usual:?}");
 }
+
+#[test]
+fn rare_large_values_keep_their_share_under_reuse() {
+    let value = |n| Bytes::from(vec![7; if n % 1_000 == 400 { 500_000 } else { 100 }]);
+    let corpus = Corpus::new((0..20_000).map(value).collect());
+    let plan =
+        StreamWorkload { corpus, records: Some(100_000), reuse: Reuse::Most, ..stream(Pace::Unlimited, &[]) };
+
+    assert_eq!(batches(plan).iter().filter(|batch| batch.header().size > 500_000).count(), 100);
+}

@@ -462,8 +462,15 @@ fn a_short_answer_names_the_same_in_fewer_full_runs() {
     assert_eq!(short.0, full.0);
     assert!(short.1 <= 5 && full.1 >= 15, "{short:?} {full:?}");
 
-    // The light runs mislead about the only setting: in the run's own seed, or in the others.
+    // The light runs mislead about the only setting, in the run's own seed or in the others. Or they lose too few records.
+    let scarce = |run: &Repetition, record: &mut RunRecord| {
+        if is_light(run) {
+            record.lost_records = 9 * u64::from(is_weak(run));
+        }
+    };
+    let few = [FixesWanted::Best, FixesWanted::Several];
     for [short, full] in [
+        few.map(|fixes| answer(counted(|run| has(run, 2) && is_weak(run)).and(scarce), fixes)),
         both(|| counted(|run| is_weak(run) || is_light(run))),
         both(|| counted(|run| is_weak(run) || (is_light(run) && run.seed != 1))),
     ] {

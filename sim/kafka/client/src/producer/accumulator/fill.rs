@@ -26,7 +26,7 @@ impl Accumulator {
             return (after, stop);
         }
         let place = series.place(first);
-        let template = series.reuse().map(|limit| self.templates.choose(slot.topic, place, limit));
+        let template = self.templates.choose(slot.topic, place, series);
         let place = template.map_or(place, |template| self.templates.place(template));
         let bound = bound(series.value(place, 0).len());
         if self.begin(slot, series.at(first), bound, template).is_err() {
