@@ -86,7 +86,7 @@ fn errors_give_the_location_and_a_fix() {
     expect![[r#"
         workloads/orders.yaml:16: unknown key `producer_rate`; did you mean `producerRate`?
         workloads/orders.yaml:6: unknown key `partitionPerTopic`; did you mean `partitionsPerTopic`?
-        workloads/orders.yaml:6: unknown key `sharding`; expected one of name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
+        workloads/orders.yaml:6: unknown key `sharding`; expected one of name, topics, partitionsPerTopic, keyDistributor, messageSize, messageSizeDistribution, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
         workloads/orders.yaml:5: topics: missing; expected a whole number from 1 to 1000000
         workloads/orders.yaml:5: topics: expected a whole number from 1 to 1000000; found "two"
         workloads/orders.yaml:5: topics: expected one value; found a list
@@ -138,7 +138,7 @@ fn rejects_the_wrong_kind_of_file() {
         kafka.yaml: this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder
         kafka.yaml: this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder
         workloads/orders.yaml: expected a driver file, found a workload file; see OpenMessaging's `driver-kafka` folder
-        payload/order.data:1: unknown key `order`; expected one of name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
+        payload/order.data:1: unknown key `order`; expected one of name, topics, partitionsPerTopic, keyDistributor, messageSize, messageSizeDistribution, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
         workloads/order.yaml: there is no such file or folder; did you mean "workloads/orders.yaml"?
         workloads: is a folder; expected a file
         /dev/null: is a device or a pipe; save its data to a regular file first

@@ -261,6 +261,7 @@ fn each_file_has_its_name_and_the_page_comes_last() {
         "hlog/run-1-orders-1-end-to-end.hlog",
         "hlog/run-1-orders-1-produce.hlog",
         "latency.csv",
+        "partitions.csv",
         "runs.csv",
         "series.csv",
         "trial-summary.md",
