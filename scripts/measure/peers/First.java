@@ -1,10 +1,8 @@
-// A first client in Java, for ./compare.
+// A first client in Java, for ./compare. Its first write creates the topic, since Admin fails on kfake's answer to CreateTopics.
 
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import org.apache.kafka.clients.admin.Admin;
-import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -17,10 +15,8 @@ void main() throws Exception {
     Map<String, Object> grouped = Map.of("bootstrap.servers", addresses, "group.id", "g", "auto.offset.reset", "earliest");
     Map<String, Object> transactional = Map.of("bootstrap.servers", addresses, "transactional.id", "w");
 
-    try (var admin = Admin.create(usual);
-            var producer = new KafkaProducer<>(usual, new StringSerializer(), new StringSerializer());
+    try (var producer = new KafkaProducer<>(usual, new StringSerializer(), new StringSerializer());
             var consumer = new KafkaConsumer<>(grouped, new StringDeserializer(), new StringDeserializer())) {
-        admin.createTopics(List.of(new NewTopic("t", 1, (short) 1))).all().get();
         producer.send(new ProducerRecord<>("t", "x")).get();
 
         consumer.subscribe(List.of("t"));
