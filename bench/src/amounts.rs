@@ -89,6 +89,11 @@ pub fn sizes(text: &str) -> Result<SizeMix, String> {
         }
         ranges.push((range, weight));
     }
+
+    // A sweep splits its values at commas, and would run each part of a mix by itself.
+    if ranges.len() == 1 && text.contains(':') {
+        return Err("a weight needs a second size, and --sweep cannot take a mix".to_owned());
+    }
     SizeMix::new(ranges)
 }
 
@@ -230,7 +235,7 @@ mod tests {
         for text in ["100:90,1kB..2kB:10", " 100 B : 90 %; 1kb - 2kb: 10%,"] {
             assert_eq!(sizes(text), mix(&[(100, 100, 90), (1_000, 2_000, 10)]), "{text}");
         }
-        for text in ["", "100B,200B", "100:1,200", "100:0", "100:0.5", "9..1", "big:1"] {
+        for text in ["", "100B:9", "100B,200B", "100:1,200", "100:0", "100:0.5", "9..1", "big:1"] {
             assert!(sizes(text).is_err(), "{text}");
         }
     }

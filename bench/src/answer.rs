@@ -7,6 +7,7 @@ use trial_text::format::precise_span;
 use trial_workloads::Rate;
 
 use crate::limits;
+use crate::verdict::telling_pauses;
 
 /// The words that an answer uses for its target.
 #[derive(Clone, Copy, Debug)]
@@ -88,6 +89,9 @@ pub fn latencies(run: &BenchRun, terms: Terms) -> String {
     let has_damage = run.state == RunState::Failed || run.loads.iter().any(|load| load.unread > 0);
     match run.state {
         _ if has_damage => format!("The producers reached {}.", rate_name(acked)),
+        RunState::Overloaded if telling_pauses(run).is_some() => {
+            format!("The load generator was paused, and reached only {}.", rate_name(acked))
+        }
         RunState::Overloaded => {
             let limit =
                 limits::describe(run).map_or(String::new(), |limit| format!(" The limit is {limit}."));

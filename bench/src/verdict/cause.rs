@@ -198,7 +198,7 @@ fn load_generator(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
 }
 
 /// Returns the load generator's pauses, if they are long enough to explain the run's latency, or that it fell short.
-pub(super) fn telling_pauses(run: &BenchRun) -> Option<Pauses> {
+pub(crate) fn telling_pauses(run: &BenchRun) -> Option<Pauses> {
     let pauses = run.pauses.filter(|pauses| pauses.total_ns >= run.measured_ns / PAUSED_PART)?;
     let paused_share = pauses.total_ns as f64 / run.measured_ns.max(1) as f64;
     if paused_share >= MOSTLY_PAUSED {
@@ -221,7 +221,7 @@ pub(super) fn telling_pauses(run: &BenchRun) -> Option<Pauses> {
     (tail_min_ns..=2 * pauses.longest_ns).contains(&tail(worst)).then_some(pauses)
 }
 
-fn paused(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
+pub(super) fn paused(record: &BenchRecord, run: &BenchRun) -> Option<Cause> {
     let why = telling_pauses(run)?.to_string();
     let told =
         record.notes.iter().filter(|note| note.kind == ReservationKind::PausedClient).cloned().collect();

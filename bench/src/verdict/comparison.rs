@@ -15,6 +15,11 @@ const NAMED_MAX: usize = 4;
 /// Explains the choice among the runs of a pooled record.
 pub(super) fn finding(record: &BenchRecord, goal: Goal) -> Finding {
     let runs = &record.runs;
+    if let Some(run) = lost_by_pause(runs, goal) {
+        let cause = cause::paused(record, run);
+        return Finding { subject: BenchSubject::TradeOff, headline: headline(runs, goal), cause };
+    }
+
     let choices = trade_off::choices(runs, goal);
     let cause = match choices.first().and_then(|choice| Some((choice, &runs[choice.best()?]))) {
         Some((choice, best)) => {
@@ -38,8 +43,22 @@ pub(super) fn finding(record: &BenchRecord, goal: Goal) -> Finding {
     Finding { subject: BenchSubject::TradeOff, headline: headline(runs, goal), cause }
 }
 
+/// Finds a setting that another one may have beaten only because the load generator was paused.
+pub(super) fn lost_by_pause(runs: &[BenchRun], goal: Goal) -> Option<&BenchRun> {
+    let choices = trade_off::choices(runs, goal);
+    choices.first()?.best()?;
+
+    let is_fit = |number: usize| choices.iter().any(|choice| choice.fit.contains(&number));
+    let mut losers = (0..runs.len()).filter(|number| !is_fit(*number)).map(|number| &runs[number]);
+    losers.find(|run| !is_unranked(run) && cause::telling_pauses(run).is_some())
+}
+
 /// Names the setting to use, and the goal that it meets.
 pub fn headline(runs: &[BenchRun], goal: Goal) -> String {
+    if let Some(run) = lost_by_pause(runs, goal) {
+        return format!("Trial cannot choose a setting, because the run with {} was disturbed.", run.name);
+    }
+
     let choice = trade_off::choices(runs, goal).into_iter().next().unwrap_or_default();
     let within = goal.within();
     let caveats = caveats(runs);

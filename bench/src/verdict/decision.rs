@@ -6,6 +6,8 @@ use trial_reports::{
 };
 use trial_text::format::{count, counted, precise_span};
 
+use super::cause::telling_pauses;
+use super::comparison::lost_by_pause;
 use super::{Asked, rate_above};
 use crate::answer::was_reached;
 use crate::question::{BenchQuestion, Count};
@@ -75,6 +77,10 @@ pub fn gaps(record: &BenchRecord, asked: &Asked) -> Vec<Reservation> {
                 let what = "The p99 could fall on either side of the goal in another run";
                 gaps.push(ReservationKind::TooShort.because(what.to_owned()));
             }
+            if let Some(run) = lost_by_pause(&trial_reports::pooled(&record.runs), *goal) {
+                let what = format!("{} may have lost only because the load generator was paused", run.name);
+                gaps.push(ReservationKind::LoadGenerator.because(what));
+            }
         }
         BenchQuestion::Count(count) => gaps.extend(best.and_then(|run| records_missing(run, *count))),
         BenchQuestion::Backlog { .. } => {
@@ -132,16 +138,19 @@ fn busy_generator(record: &BenchRecord) -> Option<Reservation> {
     }
     let found = record.runs.get(record.best?)?.offered_per_s()?;
 
-    // A rate that was reached has failed by its latency or by a quota.
-    let limit = match rate_above(record) {
-        Some(run) if run.state != RunState::Overloaded => return None,
-        above => above.unwrap_or(&record.runs[0]),
-    };
-    if limit.state == RunState::Overloaded && super::cause::telling_pauses(limit).is_some() {
+    let above = rate_above(record);
+    let limit = above.unwrap_or(&record.runs[0]);
+    let has_failed = above.is_some() || limit.state == RunState::Overloaded;
+    if has_failed && telling_pauses(limit).is_some() {
         return Some(ReservationKind::LoadGenerator.because(format!(
             "The load generator was paused above {}, so the cluster may sustain more. Run it on an idle machine",
             records_per_s(found)
         )));
+    }
+
+    // A rate that was reached has failed by its latency or by a quota.
+    if above.is_some_and(|run| run.state != RunState::Overloaded) {
+        return None;
     }
     (limit.throttled.is_none() && limit.has_busy_generator()).then(|| {
         ReservationKind::LoadGenerator.because(format!(

@@ -24,6 +24,7 @@ use crate::question::{BenchQuestion, Count};
 use cause::Cause;
 use forecast::Forecast;
 
+pub(crate) use cause::telling_pauses;
 pub use comparison::headline as sweep_headline;
 pub use decision::{RECORDS_MIN, decide, gaps, is_stopped};
 pub use forecast::model_note;

@@ -317,9 +317,31 @@ fn a_search_that_a_pause_ended_says_nothing_of_the_cluster() {
     let mut held = run(4, 3);
     held.loads[0].series = vec![BenchInterval { measured: true, ..Default::default() }; 4];
 
-    let record = record(vec![held, BenchRun { pauses, ..overloaded() }], "5");
-    let gaps = gaps(&record, &asked(BenchQuestion::HighestRate { p99: None }));
-    assert_eq!(Vec::from_iter(gaps.iter().map(|gap| gap.kind)), [ReservationKind::LoadGenerator]);
+    for (state, p99) in [(RunState::Overloaded, None), (RunState::Sustained, Some(Span::from_millis(20)))] {
+        let record = record(vec![held.clone(), BenchRun { pauses, state, ..overloaded() }], "5");
+        let gaps = gaps(&record, &asked(BenchQuestion::HighestRate { p99 }));
+        assert_eq!(Vec::from_iter(gaps.iter().map(|gap| gap.kind)), [ReservationKind::LoadGenerator]);
+    }
+}
+
+#[test]
+fn a_pause_rules_out_no_setting_of_a_sweep() {
+    use crate::trade_off::Goal;
+    use crate::trade_off::tests::run;
+
+    let sweep = |state, is_paused: bool| {
+        let mut first = BenchRun { state, ..run("linger.ms=0", 1, (30, 100), 1) };
+        let half = first.measured_ns / 2;
+        first.pauses = is_paused.then_some(trial_reports::Pauses { longest_ns: half, total_ns: half });
+
+        let record = record(vec![first, run("linger.ms=5", 1, (90, 100), 6)], "5");
+        let question = BenchQuestion::Sweep { variants: Vec::new(), goal: Goal::default() };
+        let gaps = gaps(&record, &asked(question.clone()));
+        let is_open = gaps.iter().any(|gap| gap.kind == ReservationKind::LoadGenerator);
+        (is_open, said(&record, question).contains("Set linger.ms="))
+    };
+    assert_eq!(sweep(RunState::Overloaded, true), (true, false));
+    assert_eq!([sweep(RunState::Overloaded, false), sweep(RunState::Sustained, true)], [(false, true); 2]);
 }
 
 #[test]
