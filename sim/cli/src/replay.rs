@@ -19,7 +19,7 @@ use trial_reports::{Reservation, ReservationKind, RunRecord, Verdict};
 use trial_runner::spec::{Build, Changes};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
 use trial_scenarios::footprint::Footprint;
-use trial_serve::session::{ReplayError, Replayed, SessionEnding, SessionFile};
+use trial_serve::session::{ReplayError, Replayed, SessionEnding, SessionFile, Writes};
 use trial_serve::{ServedCluster, ServedRun};
 use trial_user_files::OutputFolder;
 
@@ -66,8 +66,8 @@ pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
     let changes = Changes { allow: args.options.changes.allow.clone(), ..recorded.changes.clone() };
     let prepared = PreparedRun::new(&RunSpec { changes, ..recorded.clone() }, Preloaded::default(), capture)
         .with_context(|| unreplayable(&args.session, &recorded))?;
-    let spec = rerun::of_session(&args.session, &recorded)?;
-    let spec = rerun::changed(spec, args.options.changes.clone())?;
+    let unchanged = rerun::of_session(&args.session, &recorded)?;
+    let spec = rerun::changed(unchanged.clone(), args.options.changes.clone())?;
 
     let folder = args.report.clone().or_else(|| {
         let name = input::folder_name(&prepared.scenario.name);
@@ -85,11 +85,23 @@ pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
 
     let results = Results { args, spec: &spec, folder: folder.as_deref(), history };
 
-    // A changed run has nothing to match.
     if args.options.changes.has_edits() {
-        return Ok(results.publish(rerun::run(&spec, Detail::Samples)?)?.verdict);
+        return replay_changed(&unchanged, &results);
     }
     replay_as_recorded(session, prepared, &results)
+}
+
+/// A changed run has no trace to match. But recorded clients do not retry, so a write that it refuses is never tested.
+fn replay_changed(unchanged: &RunSpec, results: &Results<'_>) -> Result<Verdict> {
+    let mut finished = rerun::run(results.spec, Detail::Samples)?;
+    if finished.record.verdict != Verdict::Fail {
+        let accepted = Writes::accepted_in(&rerun::run(unchanged, Detail::Off)?.record);
+        if let Some(refusals) = accepted.refused_in(&finished.record) {
+            let what = format!("with the changes, the brokers {refusals} that they otherwise accept");
+            finished.record.reservations.push(ReservationKind::ReplayRefused.because(what));
+        }
+    }
+    Ok(results.publish(finished)?.verdict)
 }
 
 /// Names a session that cannot be replayed. If today's checks refuse its scenario, its records can still be read.
@@ -165,8 +177,9 @@ fn replay_as_recorded(
     record.reservations.extend(difference.as_ref().map(|it| divergence(it, &recorded_by)));
     // In a replay that repeats its recording, the clients met the same refusals.
     let refusals = if difference.is_some() { replayed.writes.refused_in(record) } else { None };
-    if let Some(refusals) = refusals {
-        record.reservations.push(ReservationKind::ReplayRefused.because(refusals.to_string()));
+    let refusals = refusals.map(|refusals| format!("today's brokers {refusals}"));
+    if let Some(refusals) = &refusals {
+        record.reservations.push(ReservationKind::ReplayRefused.because(refusals.clone()));
     }
     let record = results.publish(finished)?;
 

@@ -220,6 +220,13 @@ impl VersionHints {
             {
                 self.silent.entry(client_id.clone()).or_insert((now, *kafka));
             }
+            ResponseKind::FindCoordinator(it)
+                if (it.error_code != 0 || it.coordinators.iter().any(|found| found.error_code != 0))
+                    && self.clients.get(client_id) == Some(&Progress::LookedUp) =>
+            {
+                self.clients.remove(client_id);
+                self.silent.remove(client_id);
+            }
             ResponseKind::ConsumerGroupHeartbeat(it)
                 if it.error_code == ErrorCode::UnsupportedVersion.code() && *kafka < CONSUMER_PROTOCOL =>
             {
@@ -308,7 +315,7 @@ mod tests {
     use trial_wire::messages::{
         ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupHeartbeatRequest,
         ConsumerGroupHeartbeatResponse, CreateTopicsRequest, FetchRequest, FindCoordinatorRequest,
-        ListOffsetsRequest, OffsetFetchRequest,
+        FindCoordinatorResponse, ListOffsetsRequest, OffsetFetchRequest,
     };
 
     use super::*;
@@ -349,6 +356,15 @@ mod tests {
               group.protocol=streams, it needs APIs that Kafka 4.1 lacks; use --kafka 4.2 or later"
             ]
         );
+        assert!(hints.take(None).is_empty());
+    }
+
+    #[test]
+    fn a_client_that_finds_no_coordinator_gets_no_hint() {
+        let mut hints = at_coordinator(KafkaVersion::V4_1, true);
+        let refusal =
+            FindCoordinatorResponse::default().with_error_code(ErrorCode::CoordinatorNotAvailable.code());
+        hints.response(Time::ZERO, BOOTSTRAP, &refusal.into());
         assert!(hints.take(None).is_empty());
     }
 

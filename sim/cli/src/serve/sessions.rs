@@ -41,7 +41,7 @@ fn replay(spec: &RunSpec, file: &Path, prepared: PreparedRun) -> Result<Finished
         SessionEnding::Whole(_) => {
             complain!("note: {name}: this build does not repeat the session exactly");
             if let Some(refusals) = replayed.writes.refused_in(&finished.record) {
-                complain!("note: {name}: {refusals}");
+                complain!("note: {name}: today's brokers {refusals}");
             }
         }
         _ => complain!("note: {name}: only the first {} inputs can be read", replayed.inputs),

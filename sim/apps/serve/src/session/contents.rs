@@ -61,14 +61,23 @@ impl Writes {
         }
     }
 
+    /// Counts the writes of external clients that the brokers accepted in a run.
+    pub fn accepted_in(record: &RunRecord) -> Writes {
+        let Some(outside) = &record.outside else { return Writes::default() };
+        let commits = &outside.offset_commits;
+        Writes {
+            records: outside.acked_records + outside.acks_0_records,
+            commits: commits.plain + commits.transactional,
+        }
+    }
+
     /// Compares these writes with those that the brokers accepted in a run. Returns `None` if they accepted all.
     pub fn refused_in(self, record: &RunRecord) -> Option<Refusals> {
-        let mut refused = self;
-        if let Some(outside) = &record.outside {
-            let commits = &outside.offset_commits;
-            refused.records = self.records.saturating_sub(outside.acked_records + outside.acks_0_records);
-            refused.commits = self.commits.saturating_sub(commits.plain + commits.transactional);
-        }
+        let accepted = Writes::accepted_in(record);
+        let refused = Writes {
+            records: self.records.saturating_sub(accepted.records),
+            commits: self.commits.saturating_sub(accepted.commits),
+        };
         (refused != Writes::default()).then_some(Refusals { sent: self, refused })
     }
 }
@@ -93,7 +102,7 @@ impl fmt::Display for Refusals {
         let Refusals { sent, refused } = self;
         write!(
             f,
-            "today's brokers refused or did not answer {} of {} and {} of {}",
+            "refused or did not answer {} of {} and {} of {}",
             count(refused.records),
             counted(sent.records, "record"),
             count(refused.commits),

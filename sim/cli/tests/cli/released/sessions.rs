@@ -85,3 +85,12 @@ fn a_replay_counts_what_todays_brokers_refuse_and_is_no_pass() {
     assert!(said(&folder, "replay session.trial --json", 2).contains(refusals));
     assert!(said(&folder, "inspect session.trial", 0).contains(refusals));
 }
+
+#[test]
+fn a_change_that_refuses_recorded_writes_is_no_pass() {
+    let folder = V0_6.unpack("changed");
+    said(&folder, "replay session.trial --set log.retention.hours=100", 0);
+
+    let said = said(&folder, "replay session.trial --set message.max.bytes=200 --json", 2);
+    assert!(said.contains("replay-refused") && said.contains("of 1,515 records"), "{said}");
+}
