@@ -60,7 +60,9 @@ impl HighestRate {
             None => (throughput(&unthrottled), reached.collect(), Some(0)),
         };
 
-        let search = RateSearch::below(ceiling);
+        // Simulated machines, whose use a run has, nearly always sustain their peak. Real ones vary too much.
+        let expects_ceiling = p99.is_none() && saturated.is_some() && !unthrottled.machines.is_empty();
+        let search = if expects_ceiling { RateSearch::at(ceiling) } else { RateSearch::below(ceiling) };
         HighestRate {
             base,
             p99,

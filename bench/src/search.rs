@@ -16,6 +16,8 @@ pub struct RateSearch {
     holds: Option<u64>,
     fails: u64,
     tried: bool,
+    /// A rate to try before the search begins.
+    guess: Option<u64>,
 }
 
 impl RateSearch {
@@ -23,12 +25,19 @@ impl RateSearch {
     pub fn below(ceiling: Rate) -> RateSearch {
         let ceiling = ceiling.records_per_1000_s();
         // The ceiling itself may be sustainable.
-        RateSearch { holds: None, fails: ceiling + ceiling / PRECISION, tried: false }
+        RateSearch { holds: None, fails: ceiling + ceiling / PRECISION, tried: false, guess: None }
+    }
+
+    /// Like [`RateSearch::below`], but tries the ceiling first. If that holds, no other run is needed.
+    pub fn at(ceiling: Rate) -> RateSearch {
+        let guess = Some(ceiling.records_per_1000_s()).filter(|guess| *guess >= LOWEST);
+        RateSearch { guess, ..RateSearch::below(ceiling) }
     }
 
     /// Returns the next rate to try; `None` once the search has converged or no rate is sustainable.
     pub fn next(&self) -> Option<Rate> {
         let records = match self.holds {
+            None if self.guess.is_some() => self.guess,
             None if self.fails <= LOWEST => None,
             // Most clusters sustain nearly their peak throughput. If not, keep halving.
             None if self.tried => Some((self.fails / 2).max(LOWEST)),
@@ -42,7 +51,7 @@ impl RateSearch {
     /// Records whether `rate` was sustained.
     pub fn tried(&mut self, rate: Rate, held: bool) {
         let rate = rate.records_per_1000_s();
-        self.tried = true;
+        self.tried = self.guess.take().is_none();
         if held {
             self.holds = self.holds.max(Some(rate));
             self.fails = self.fails.max(rate + 1);
@@ -74,7 +83,10 @@ mod tests {
     use super::*;
 
     fn search(ceiling: u64, limit: u64) -> (Option<u64>, usize) {
-        let mut search = RateSearch::below(Rate::per_1000_s(ceiling));
+        finish(RateSearch::below(Rate::per_1000_s(ceiling)), limit)
+    }
+
+    fn finish(mut search: RateSearch, limit: u64) -> (Option<u64>, usize) {
         let mut tries = 0;
         while let Some(rate) = search.next() {
             search.tried(rate, rate.records <= limit);
@@ -89,6 +101,13 @@ mod tests {
         assert!(found.is_some_and(|found| (95_000_000..=100_000_000).contains(&found)), "{found:?}");
         assert!(tries <= 4, "{tries}");
         assert_eq!(search(100_000_000, 0).0, None);
+    }
+
+    #[test]
+    fn a_search_at_the_ceiling_ends_there_or_goes_on_just_below() {
+        let search = RateSearch::at(Rate::per_1000_s(100_000));
+        assert_eq!(finish(search, 100_000), (Some(100_000), 1));
+        assert_eq!(finish(search, 96_000), (Some(95_000), 3));
     }
 
     proptest! {
