@@ -45,14 +45,12 @@ class Cluster:
         self._log = self.folder / "serve.log"
         self._remark: str | None = None
         self.folder.mkdir(parents=True, exist_ok=True)
-        if scenario is None:
-            scenario = self.folder / "cluster.toml"
-            scenario.write_text(_scenario(topics, 3 if brokers is None else brokers, config or {}), encoding="utf-8")
+        served = _cluster_flags(topics, brokers, config or {}) if scenario is None else [str(scenario)]
 
         own = {"control": "127.0.0.1:0", "record": self.recording, "report": self.folder, "exit_with_stdin": True}
         # The search for a cause could outlast a test's patience. `trial replay` makes it.
         defaults = {"listen": "127.0.0.1:0", "no_reruns": "reruns" not in options}
-        arguments = [binary.find(), "serve", str(scenario), *binary.flags(defaults | options | own)]
+        arguments = [binary.find(), "serve", *served, *binary.flags(defaults | options | own)]
         with self._log.open("wb") as log:
             # In a session of its own, Ctrl-C does not take the cluster away from clients that are still closing.
             self._process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=log, stderr=log, start_new_session=True)
@@ -208,29 +206,12 @@ class Fault:
         return f"<Fault {self.id}: {self.what}>"
 
 
-def _scenario(topics: Mapping[str, int] | Sequence[str], brokers: int, config: Mapping[str, object]) -> str:
-    """Writes the cluster of a plain `trial serve`, with these changes."""
+def _cluster_flags(topics: Mapping[str, int] | Sequence[str], brokers: int | None, config: Mapping[str, object]) -> list[str]:
     if isinstance(topics, str):
         topics = [topics]
     partitions = topics if isinstance(topics, Mapping) else dict.fromkeys(topics, 1)
-    replicas = min(brokers, 3)
-    defaults = {
-        "default.replication.factor": replicas,
-        "min.insync.replicas": max(replicas - 1, 1),
-        "offsets.topic.replication.factor": replicas,
-        "transaction.state.log.replication.factor": replicas,
-        "transaction.state.log.min.isr": max(replicas - 1, 1),
-        "group.initial.rebalance.delay.ms": 0,
-    }
 
-    lines = ['about = "The cluster of a test."', 'duration = "6s"', "topic = ["]
-    for name, count in partitions.items():
-        lines.append(f"  {{ name = {_toml(name)}, partitions = {_toml(count)}, replication_factor = {replicas} }},")
-    lines += ["]", "[network]", 'latency = "10us"', "[cluster]", f"nodes = {brokers}", "[cluster.config]"]
-    lines += [f"{_toml(key)} = {_toml(value)}" for key, value in {**defaults, **config}.items()]
-    return "\n".join(lines) + "\n"
-
-
-def _toml(value: object) -> str:
-    """Strings, numbers and booleans are spelled as in JSON."""
-    return json.dumps(value, ensure_ascii=False)
+    flags = [] if brokers is None else [f"--brokers={brokers}"]
+    flags += [f"--topic={name}:{count}" for name, count in partitions.items()]
+    # TOML spells strings, numbers and booleans as JSON does.
+    return flags + [f"--set=cluster.config.{name}={json.dumps(value, ensure_ascii=False)}" for name, value in config.items()]

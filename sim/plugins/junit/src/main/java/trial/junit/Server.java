@@ -27,13 +27,14 @@ final class Server {
     private final Path log;
     private final Process process;
 
-    Server(Path folder, String scenario, List<String> options) throws InterruptedException {
+    Server(Path folder, List<String> cluster, List<String> options) throws InterruptedException {
         this.folder = folder;
         recording = folder.resolve("session.trial");
         log = folder.resolve("serve.log");
 
-        List<String> arguments = new ArrayList<>(List.of("serve", scenario, "--control=127.0.0.1:0", "--exit-with-stdin",
+        List<String> arguments = new ArrayList<>(List.of("serve", "--control=127.0.0.1:0", "--exit-with-stdin",
                 Binary.flag("--record", recording), Binary.flag("--report", folder)));
+        arguments.addAll(cluster);
         arguments.addAll(options);
         if (options.stream().noneMatch(option -> option.startsWith("--listen="))) {
             arguments.add("--listen=127.0.0.1:0");

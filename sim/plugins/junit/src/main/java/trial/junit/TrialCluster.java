@@ -1,7 +1,6 @@
 package trial.junit;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -142,8 +141,7 @@ public final class TrialCluster implements BeforeAllCallback, BeforeEachCallback
         Path folder = Folder.of(context, "cluster-" + store.computeIfAbsent(AtomicInteger.class).incrementAndGet());
         Folder.createEmpty(folder);
 
-        String served = scenario != null ? scenario : Files.writeString(folder.resolve("cluster.toml"), scenarioText()).toString();
-        server = new Server(folder, served, options);
+        server = new Server(folder, scenario != null ? List.of(scenario) : clusterFlags(), options);
         owner = context.getUniqueId();
         keepsFolder = false;
     }
@@ -185,25 +183,14 @@ public final class TrialCluster implements BeforeAllCallback, BeforeEachCallback
         return "trial replay '" + server.recording.toString().replace("'", "'\\''") + "'";
     }
 
-    /** Writes the cluster of a plain {@code trial serve}, with this one's changes. */
-    private String scenarioText() {
-        int nodes = brokers == null ? 3 : brokers;
-        int replicas = Math.min(nodes, 3);
-        Map<String, Object> configs = new LinkedHashMap<>();
-        configs.put("default.replication.factor", replicas);
-        configs.put("min.insync.replicas", Math.max(replicas - 1, 1));
-        configs.put("offsets.topic.replication.factor", replicas);
-        configs.put("transaction.state.log.replication.factor", replicas);
-        configs.put("transaction.state.log.min.isr", Math.max(replicas - 1, 1));
-        configs.put("group.initial.rebalance.delay.ms", 0);
-        configs.putAll(config);
-
-        List<String> lines = new ArrayList<>(List.of("about = \"The cluster of a test.\"", "duration = \"6s\"", "topic = ["));
-        topics.forEach((name, partitions) ->
-                lines.add("  { name = %s, partitions = %s, replication_factor = %s },".formatted(Json.quote(name), partitions, replicas)));
-        lines.addAll(List.of("]", "[network]", "latency = \"10us\"", "[cluster]", "nodes = " + nodes, "[cluster.config]"));
-        configs.forEach((name, value) -> lines.add(Json.quote(name) + " = " + toml(value)));
-        return String.join("\n", lines) + "\n";
+    private List<String> clusterFlags() {
+        List<String> flags = new ArrayList<>();
+        if (brokers != null) {
+            flags.add("--brokers=" + brokers);
+        }
+        topics.forEach((name, partitions) -> flags.add("--topic=" + name + ":" + partitions));
+        config.forEach((name, value) -> flags.add("--set=cluster.config." + name + "=" + toml(value)));
+        return flags;
     }
 
     private static String toml(Object value) {
