@@ -28,6 +28,8 @@ const PROMISES: [&str; 13] = [
     "auto.commit",
     "cleanup.policy",
 ];
+/// The end of the names of the settings that size Kafka's own topics. Without one, each run has 50 partitions more.
+const OWN_PARTITIONS: &str = ".num.partitions";
 /// The tables of Kafka configs, by section and key.
 const CONFIGS: [(&str, &str); 5] = [
     ("cluster", "config"),
@@ -213,6 +215,10 @@ pub(super) fn drop_settings(case: &Case) -> Vec<Edit> {
     chunks(removals.len()).map(remove).collect()
 }
 
+fn must_stay(config: &str) -> bool {
+    config.ends_with(OWN_PARTITIONS) || PROMISES.iter().any(|part| config.contains(part))
+}
+
 fn setting_removals(file: &Table) -> Vec<Edit> {
     let mut removals = Vec::new();
     for list in ["expect", "variants", "network", "machine", "cluster", "topic", "workload"] {
@@ -220,7 +226,7 @@ fn setting_removals(file: &Table) -> Vec<Edit> {
             for (key, value) in table.clone() {
                 if CONFIGS.contains(&(list, &key)) {
                     let names = value.as_table().into_iter().flat_map(Table::keys).cloned();
-                    for name in names.filter(|name| !PROMISES.iter().any(|part| name.contains(part))) {
+                    for name in names.filter(|name| !must_stay(name)) {
                         let key = key.clone();
                         removals.push(edit_table(list, index, move |t| drop(section(t, &key).remove(&name))));
                     }
