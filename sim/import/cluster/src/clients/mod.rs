@@ -47,7 +47,7 @@ use std::path::{Path, PathBuf};
 use trial_client::properties::ClientKind;
 use trial_import_inputs::files::shown;
 use trial_import_inputs::first_few;
-use trial_sorted::{Sort, SortedMap, SortedSet};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 use trial_text::format::counted;
 
@@ -204,8 +204,8 @@ impl Clients {
         let mut choices: SortedMap<String, Vec<String>> = SortedMap::new();
         for (module, own) in tree.modules.iter().zip(&profiled) {
             let profiled = host_of(module, tree, &profiled).filter(|_| own.files.is_empty()).unwrap_or(own);
-            let mut sources = Vec::from_iter(tree.modules.iter().flat_map(|it| &it.sources));
-            sources.stable_sort_by_key(|it| !module.sources.iter().any(|own| std::ptr::eq(own, *it)));
+            let others = tree.modules.iter().filter(|other| !std::ptr::eq(*other, module));
+            let sources = Vec::from_iter(std::iter::once(module).chain(others).flat_map(|it| &it.sources));
 
             if clients.read_module(&Application {
                 module,

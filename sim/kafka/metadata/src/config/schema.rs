@@ -93,8 +93,11 @@ impl ConfigScope {
 
     /// Like [`ConfigScope::def`], for any version. Share and streams groups begin with 4.2.
     pub fn def_in(self, name: &str, kafka: KafkaVersion) -> Option<&'static ConfigDef> {
+        static BY_NAME: [OnceLock<SortedMap<&str, &ConfigDef>>; 4] = [const { OnceLock::new() }; 4];
+        let index = || self.implemented().iter().map(|def| (def.name, def)).collect();
+        let def = BY_NAME[self as usize].get_or_init(index).get(name).copied();
+
         let is_of_new_groups = || ["share.", "streams.", "errors."].iter().any(|part| name.contains(part));
-        let def = self.implemented().iter().find(|def| def.name == name);
         def.filter(|_| kafka >= KafkaVersion::V4_2 || !is_of_new_groups())
     }
 
