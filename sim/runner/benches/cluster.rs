@@ -3,11 +3,14 @@
 //! Criterion's elements are simulated RPCs for `leader-crash` and simulated seconds for `idle`.
 //! `scripts/measure/speed` prints both rates for both scenarios, using CPU time instead of wall time.
 //! The group `growth` sets up many topics, and runs many partitions. `rerun` has a late fault, with and without a copy of the start.
+//! `start` forms a cold and a warm cluster, and `proof` explains a loss for a short answer and for a full one.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use trial_explain::{FixesWanted, ProofScope, Repeater, Repetition};
 use trial_node::{Span, Time};
-use trial_runner::{Finished, ReadScenario, Run, RunCopies, RunOptions, SharedStart};
-use trial_scenarios::Scenario;
+use trial_run_record::RunRecord;
+use trial_runner::{Detail, Finished, ReadScenario, Run, RunCopies, RunOptions, SharedStart};
+use trial_scenarios::{Scenario, Setting};
 
 fn fresh(scenario: &Scenario) -> Run {
     let options = RunOptions { seed: 1, ..RunOptions::default() };
@@ -52,6 +55,58 @@ fn rerun(criterion: &mut Criterion) {
     group.finish();
 }
 
+fn start(criterion: &mut Criterion) {
+    let mut group = criterion.benchmark_group("start");
+    group.sample_size(10);
+    for is_warm in [false, true] {
+        let scenario =
+            read(&format!("duration = '6s'\ntopic = []\ncluster = {{ nodes = 3, warm = {is_warm} }}"));
+        group.bench_function(format!("warm/{is_warm}"), |bencher| bencher.iter(|| run(&scenario)));
+    }
+    group.finish();
+}
+
+/// Repeats a scenario in this thread.
+struct InTurn<'a>(&'a Scenario);
+
+impl Repeater for InTurn<'_> {
+    fn repeat(&mut self, runs: &[Repetition]) -> Option<Vec<Option<RunRecord>>> {
+        let repeat = |Repetition { seed, edit, needs, .. }: &Repetition| {
+            let settings: Vec<Setting> =
+                edit.set.iter().map(|it| it.try_into().ok()).collect::<Option<_>>()?;
+            let scenario = self.0.with_settings(&settings).ok()?.without_faults(&edit.without_faults).ok()?;
+            let options = RunOptions { seed: *seed, rerun: Some(needs.clone()), ..RunOptions::default() };
+            Some(Run::new(scenario, options).ok()?.finish(&mut |_| ()).ok()?.record)
+        };
+        Some(runs.iter().map(repeat).collect())
+    }
+}
+
+fn proof(criterion: &mut Criterion) {
+    let mut group = criterion.benchmark_group("proof");
+    group.sample_size(10);
+    let scenario = read(
+        "promise = 'at-least-once'\nduration = '30s'\ncluster.nodes = 3\n\
+         topic = [{ name = 't', partitions = 1, replication_factor = 3 }]\n\
+         workload = [{ kind = 'produce', topic = 't', rate = '500/s', config = { acks = '1' } }]\n\
+         fault = [{ at = '10s', partition = { between = [{ leader_of = 't-0' }, { followers_of = 't-0' }] }, for = '15s' }]",
+    );
+    let options = RunOptions { seed: 1, detail: Detail::Full, ..RunOptions::default() };
+    let recorded = Run::new(scenario.clone(), options).expect("the scenario fits");
+    let record = recorded.finish(&mut |_| ()).expect("the scenario runs").record;
+    assert!(record.lost_records > 0);
+
+    for fixes in [FixesWanted::Best, FixesWanted::Several] {
+        let scope =
+            ProofScope { reruns_max: 400, chains: 1, fixes, has_other_seeds: true, has_all_figures: true };
+        group.bench_function(format!("{fixes:?}"), |bencher| {
+            bencher
+                .iter(|| trial_explain::prove(&mut record.clone(), &scenario, scope, &mut InTurn(&scenario)))
+        });
+    }
+    group.finish();
+}
+
 /// Each size is ten times the one before, so equal rates mean that the cost grows with the work.
 fn growth(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("growth");
@@ -92,5 +147,5 @@ fn read(text: &str) -> Scenario {
     Scenario::from_toml("growth.toml", text).expect("valid scenario")
 }
 
-criterion_group!(benches, cluster, rerun, growth);
+criterion_group!(benches, cluster, rerun, start, proof, growth);
 criterion_main!(benches);
