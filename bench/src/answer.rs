@@ -90,7 +90,7 @@ pub fn latencies(run: &BenchRun, terms: Terms) -> String {
     match run.state {
         _ if has_damage => format!("The producers reached {}.", rate_name(acked)),
         RunState::Overloaded if telling_pauses(run).is_some() => {
-            format!("The load generator was paused, and reached only {}.", rate_name(acked))
+            format!("The load generator was paused, so the run fell behind at {}.", rate_name(acked))
         }
         RunState::Overloaded => {
             let limit =

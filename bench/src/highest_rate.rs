@@ -60,9 +60,7 @@ impl HighestRate {
             None => (throughput(&unthrottled), reached.collect(), Some(0)),
         };
 
-        // Simulated machines, whose use a run has, nearly always sustain their peak. Real ones vary too much.
-        let expects_ceiling = p99.is_none() && saturated.is_some() && !unthrottled.machines.is_empty();
-        let search = if expects_ceiling { RateSearch::at(ceiling) } else { RateSearch::below(ceiling) };
+        let search = RateSearch::below(ceiling);
         HighestRate {
             base,
             p99,
@@ -73,6 +71,13 @@ impl HighestRate {
             runs: vec![unthrottled],
             best: None,
             lower: Vec::new(),
+        }
+    }
+
+    /// Begins with the unthrottled run's own rate, unless a bound on latency or the loads' proportion is likely to forbid it.
+    pub fn try_peak_first(&mut self) {
+        if self.p99.is_none() && self.saturated.is_some() {
+            self.search = RateSearch::at(throughput(&self.runs[0]));
         }
     }
 
@@ -236,6 +241,17 @@ mod tests {
                 answer.answer
             );
         }
+    }
+
+    #[test]
+    fn the_peak_comes_first_only_without_a_bound_on_latency() {
+        let first_rate = |p99| {
+            let mut search = HighestRate::new(BenchStage::default(), p99, run(1_000));
+            search.try_peak_first();
+            let Pace::Steady(rate) = search.next_stage().unwrap().paces[0] else { panic!() };
+            rate.records / 1_000
+        };
+        assert_eq!([None, Some(Span::from_millis(300))].map(first_rate), [1_000, 945]);
     }
 
     #[test]

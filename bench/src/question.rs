@@ -114,6 +114,9 @@ impl BenchAnswer {
         let choice = trade_off::choices(&pooled, goal).into_iter().next().unwrap_or_default();
         let first_run = |pool: &usize| runs.iter().position(|run| run.name == pooled[*pool].name);
         let mut leaders = Vec::from_iter(choice.leaders.iter().filter_map(first_run));
+        if trade_off::lost_by_pause(&pooled, goal).is_some() {
+            leaders.clear();
+        }
         let mut best = leaders.first().copied();
         if leaders.len() == 1 {
             leaders.clear();
@@ -249,6 +252,10 @@ fn highest_rate(
     let unthrottled = session.run(&HighestRate::unthrottled(&base_stage), progress)?;
     let mut was_over_quota = is_over_quota(&unthrottled);
     let mut search = HighestRate::new(base_stage, p99, unthrottled);
+    // Simulated machines nearly always sustain their peak. Real ones vary too much.
+    if is_simulated {
+        search.try_peak_first();
+    }
 
     let mut timing = session.timing();
     while let Some(stage) = search.next_stage() {

@@ -51,7 +51,9 @@ impl RateSearch {
     /// Records whether `rate` was sustained.
     pub fn tried(&mut self, rate: Rate, held: bool) {
         let rate = rate.records_per_1000_s();
-        self.tried = self.guess.take().is_none();
+        // After a wrong guess, the search still begins just below it.
+        let was_guess = self.guess.take().is_some();
+        self.tried = !was_guess;
         if held {
             self.holds = self.holds.max(Some(rate));
             self.fails = self.fails.max(rate + 1);
@@ -112,9 +114,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_rate_found_holds_and_the_next_does_not(ceiling in 2_000u64..10_000_000_000, part in 1u64..=100) {
+        fn the_rate_found_holds_and_the_next_does_not(ceiling in 2_000u64..10_000_000_000, part in 1u64..=100, guesses: bool) {
             let limit = (ceiling * part / 100).max(LOWEST);
-            let (found, tries) = search(ceiling, limit);
+            let begin = if guesses { RateSearch::at } else { RateSearch::below };
+            let (found, tries) = finish(begin(Rate::per_1000_s(ceiling)), limit);
             let found = found.expect("the lowest rate holds");
             prop_assert!(found <= limit);
             prop_assert!(found >= limit - limit / 8 || found >= limit - 1_000, "{} of {}", found, limit);

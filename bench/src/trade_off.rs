@@ -21,6 +21,7 @@ use trial_sorted::Sort;
 use trial_text::format::precise_span;
 
 use crate::answer::{bytes_per_1000_s, merged, was_reached};
+use crate::verdict::telling_pauses;
 
 /// The flags that describe the load.
 const OF_LOAD: [&str; 6] = ["rate", "size", "payload", "random", "keys", "topics"];
@@ -117,6 +118,32 @@ pub fn choices(runs: &[BenchRun], goal: Goal) -> Vec<Choice> {
         choices[..=heaviest].rotate_right(1);
     }
     choices
+}
+
+/// Finds a setting that might have been chosen if the load generator had not been paused during its run.
+pub(crate) fn lost_by_pause(runs: &[BenchRun], goal: Goal) -> Option<&BenchRun> {
+    if runs.len() < 2 {
+        return None;
+    }
+
+    let rank = |run: &BenchRun| (cores(run), cost(run));
+    // Without a goal for latency, a pause must have cost the run its rate.
+    let is_explained = |run: &BenchRun| {
+        telling_pauses(run).is_some_and(|pauses| {
+            let running_share = 1.0 - pauses.total_ns as f64 / run.measured_ns.max(1) as f64;
+            goal.p99.is_some() || run.state == RunState::Overloaded || running_share < FAST_ENOUGH
+        })
+    };
+    choices(runs, goal).into_iter().find_map(|choice| {
+        let has_lost = |number: &&usize| {
+            let is_sure = choice.fit.contains(number) && !choice.doubtful.contains(number);
+            !is_sure && !choice.leaders.contains(number)
+        };
+        let would_lead = |run: &BenchRun| choice.best().is_none_or(|best| rank(run) <= rank(&runs[best]));
+
+        let mut losers = choice.runs.iter().filter(has_lost).map(|number| &runs[*number]);
+        losers.find(|run| !is_unranked(run) && is_explained(run) && would_lead(run))
+    })
 }
 
 /// Names the load and the guarantees of a run, as `rate=10k/s`; empty unless the sweep varies them.

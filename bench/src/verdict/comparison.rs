@@ -7,7 +7,9 @@ use trial_text::format::{listed, precise_span};
 use super::Finding;
 use super::cause::{self, Cause};
 use crate::answer::{merged, was_reached};
-use crate::trade_off::{self, Choice, Goal, cores, cost, is_of_load, is_unranked, load_name, per_s};
+use crate::trade_off::{
+    self, Choice, Goal, cores, cost, is_of_load, is_unranked, load_name, lost_by_pause, per_s,
+};
 
 /// The most runs that a sentence names.
 const NAMED_MAX: usize = 4;
@@ -41,16 +43,6 @@ pub(super) fn finding(record: &BenchRecord, goal: Goal) -> Finding {
         ),
     };
     Finding { subject: BenchSubject::TradeOff, headline: headline(runs, goal), cause }
-}
-
-/// Finds a setting that another one may have beaten only because the load generator was paused.
-pub(super) fn lost_by_pause(runs: &[BenchRun], goal: Goal) -> Option<&BenchRun> {
-    let choices = trade_off::choices(runs, goal);
-    choices.first()?.best()?;
-
-    let is_fit = |number: usize| choices.iter().any(|choice| choice.fit.contains(&number));
-    let mut losers = (0..runs.len()).filter(|number| !is_fit(*number)).map(|number| &runs[number]);
-    losers.find(|run| !is_unranked(run) && cause::telling_pauses(run).is_some())
 }
 
 /// Names the setting to use, and the goal that it meets.

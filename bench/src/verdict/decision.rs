@@ -7,11 +7,10 @@ use trial_reports::{
 use trial_text::format::{count, counted, precise_span};
 
 use super::cause::telling_pauses;
-use super::comparison::lost_by_pause;
 use super::{Asked, rate_above};
 use crate::answer::was_reached;
 use crate::question::{BenchQuestion, Count};
-use crate::trade_off::{self, Goal};
+use crate::trade_off::{self, Goal, lost_by_pause};
 
 /// A run may fall short by one record, so fewer than this show no rate.
 pub const RECORDS_MIN: u64 = 5;
@@ -39,7 +38,8 @@ fn has_failed(record: &BenchRecord, asked: Option<&Asked>) -> bool {
     match asked.map(|asked| &asked.question) {
         // Unthrottled settings are ranked even if their consumers fall behind.
         Some(BenchQuestion::Sweep { goal, .. }) => {
-            !record.runs.iter().any(was_reached) || meets_goal(record, *goal) == Some(false)
+            let has_none = !record.runs.iter().any(was_reached) || meets_goal(record, *goal) == Some(false);
+            has_none && lost_by_pause(&trial_reports::pooled(&record.runs), *goal).is_none()
         }
         // The parts of a merged sweep may differ on the best setting.
         None if record.runs.len() > 1 => !record.runs.iter().any(was_reached),

@@ -327,21 +327,38 @@ fn a_search_that_a_pause_ended_says_nothing_of_the_cluster() {
 #[test]
 fn a_pause_rules_out_no_setting_of_a_sweep() {
     use crate::trade_off::Goal;
-    use crate::trade_off::tests::run;
+    use crate::trade_off::tests::{run, stalled};
 
-    let sweep = |state, is_paused: bool| {
-        let mut first = BenchRun { state, ..run("linger.ms=0", 1, (30, 100), 1) };
-        let half = first.measured_ns / 2;
-        first.pauses = is_paused.then_some(trial_reports::Pauses { longest_ns: half, total_ns: half });
-
-        let record = record(vec![first, run("linger.ms=5", 1, (90, 100), 6)], "5");
-        let question = BenchQuestion::Sweep { variants: Vec::new(), goal: Goal::default() };
-        let gaps = gaps(&record, &asked(question.clone()));
-        let is_open = gaps.iter().any(|gap| gap.kind == ReservationKind::LoadGenerator);
-        (is_open, said(&record, question).contains("Set linger.ms="))
+    let paused = |run: BenchRun, part: u64| {
+        let ns = run.measured_ns / part;
+        BenchRun { pauses: Some(trial_reports::Pauses { longest_ns: ns, total_ns: ns }), ..run }
     };
-    assert_eq!(sweep(RunState::Overloaded, true), (true, false));
-    assert_eq!([sweep(RunState::Overloaded, false), sweep(RunState::Sustained, true)], [(false, true); 2]);
+    let behind = |run| BenchRun { state: RunState::Overloaded, ..run };
+    let cheap = || run("linger.ms=0", 1, (30, 100), 1);
+    let dear = || run("linger.ms=5", 1, (90, 100), 6);
+
+    // Returns the verdict, and whether a setting is advised.
+    let sweep = |runs: [BenchRun; 2], p99| {
+        let goal = Goal { p99, seeks_throughput: false };
+        let best = crate::question::BenchAnswer::of_sweep(runs.to_vec(), goal).0.best;
+        let mut record = BenchRecord { best, ..record(runs.into(), "5") };
+        let question = BenchQuestion::Sweep { variants: Vec::new(), goal };
+        record.reservations = gaps(&record, &asked(question.clone()));
+        decide(&mut record, Some(&asked(question.clone())), &Tolerance::default());
+
+        let is_advised = said(&record, question).contains("Set linger.ms=");
+        assert_eq!(is_advised, best.is_some());
+        (record.verdict.unwrap(), is_advised)
+    };
+    let [open, chosen] = [(Verdict::Inconclusive, false), (Verdict::Pass, true)];
+    assert_eq!(sweep([paused(behind(cheap()), 2), dear()], None), open);
+    assert_eq!(sweep([paused(behind(cheap()), 2), behind(dear())], None), open);
+    assert_eq!(sweep([paused(stalled(cheap()), 20), dear()], Some(Span::from_millis(20))), open);
+
+    assert_eq!(sweep([behind(cheap()), dear()], None), chosen);
+    assert_eq!(sweep([paused(cheap(), 2), dear()], None), chosen);
+    assert_eq!(sweep([cheap(), paused(behind(dear()), 2)], None), chosen, "it costs more anyway");
+    assert_eq!(sweep([behind(cheap()), behind(dear())], None), (Verdict::Fail, false));
 }
 
 #[test]

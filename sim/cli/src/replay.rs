@@ -66,8 +66,8 @@ pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
     let changes = Changes { allow: args.options.changes.allow.clone(), ..recorded.changes.clone() };
     let prepared = PreparedRun::new(&RunSpec { changes, ..recorded.clone() }, Preloaded::default(), capture)
         .with_context(|| unreplayable(&args.session, &recorded))?;
-    let unchanged = rerun::of_session(&args.session, &recorded)?;
-    let spec = rerun::changed(unchanged.clone(), args.options.changes.clone())?;
+    let spec = rerun::of_session(&args.session, &recorded)?;
+    let spec = rerun::changed(spec, args.options.changes.clone())?;
 
     let folder = args.report.clone().or_else(|| {
         let name = input::folder_name(&prepared.scenario.name);
@@ -86,20 +86,35 @@ pub fn replay(args: &ReplayArgs) -> Result<Verdict> {
     let results = Results { args, spec: &spec, folder: folder.as_deref(), history };
 
     if args.options.changes.has_edits() {
-        return replay_changed(&unchanged, &results);
+        return replay_changed(session, prepared, &results);
     }
     replay_as_recorded(session, prepared, &results)
 }
 
 /// A changed run has no trace to match. But recorded clients do not retry, so a write that it refuses is never tested.
-fn replay_changed(unchanged: &RunSpec, results: &Results<'_>) -> Result<Verdict> {
+fn replay_changed(
+    mut session: SessionFile,
+    unchanged: PreparedRun,
+    results: &Results<'_>,
+) -> Result<Verdict> {
     let mut finished = rerun::run(results.spec, Detail::Samples)?;
-    if finished.record.verdict != Verdict::Fail {
-        let accepted = Writes::accepted_in(&rerun::run(unchanged, Detail::Off)?.record);
-        if let Some(refusals) = accepted.refused_in(&finished.record) {
-            let what = format!("with the changes, the brokers {refusals} that they otherwise accept");
-            finished.record.reservations.push(ReservationKind::ReplayRefused.because(what));
-        }
+    if finished.record.verdict == Verdict::Fail {
+        return Ok(results.publish(finished)?.verdict);
+    }
+
+    let mut served = ServedRun::new(unchanged, session.header.wall_start_ms)?;
+    crate::serve::swap::enable(&mut served, None);
+    let replayed = session.replay(&mut served, &BUILD)?;
+    let original = served.run.finish(&mut |_| ())?.record;
+
+    // The clients met the refusals of a replay that repeats its recording, so only those are excused.
+    let is_repeated = replayed.difference(&original).is_none();
+    let due = if is_repeated { Writes::accepted_in(&original) } else { replayed.writes };
+    let record = &mut finished.record;
+    record.reservations.extend(damage(&replayed));
+    if let Some(refusals) = due.refused_in(record) {
+        let what = format!("with the changes, the brokers {refusals}");
+        record.reservations.push(ReservationKind::ReplayRefused.because(what));
     }
     Ok(results.publish(finished)?.verdict)
 }

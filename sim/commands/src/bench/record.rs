@@ -49,9 +49,10 @@ pub fn record(
     let asked = Asked::of(plan);
     if !is_stopped(&record) {
         let gaps = gaps(&record, &asked);
-        // A comparison of codecs is about the clients' CPU.
+        // A comparison of codecs is about the clients' CPU. A sweep blames the load generator only for a pause.
+        let may_be_busy = bench.codecs && !matches!(plan.question, BenchQuestion::Sweep { .. });
         record.tell(
-            gaps.into_iter().filter(|gap| !(bench.codecs && gap.kind == ReservationKind::LoadGenerator)),
+            gaps.into_iter().filter(|gap| !(may_be_busy && gap.kind == ReservationKind::LoadGenerator)),
         );
     }
 

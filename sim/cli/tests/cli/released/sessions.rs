@@ -91,6 +91,10 @@ fn a_change_that_refuses_recorded_writes_is_no_pass() {
     let folder = V0_6.unpack("changed");
     said(&folder, "replay session.trial --set log.retention.hours=100", 0);
 
+    let diverging = V0_1.unpack("changed-and-diverging");
+    let lossy = said(&diverging, "replay session.trial --set log.retention.hours=100 --json", 2);
+    assert!(lossy.contains("10 of 1,515 records"), "{lossy}");
+
     let said = said(&folder, "replay session.trial --set message.max.bytes=200 --json", 2);
     assert!(said.contains("replay-refused") && said.contains("of 1,515 records"), "{said}");
 }
