@@ -59,8 +59,10 @@ fn start(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("start");
     group.sample_size(10);
     for is_warm in [false, true] {
-        let scenario =
-            read(&format!("duration = '6s'\ntopic = []\ncluster = {{ nodes = 3, warm = {is_warm} }}"));
+        let scenario = read(&format!(
+            "duration = '6s'\ntopic = [{{ name = 't', partitions = 1, replication_factor = 3 }}]\n\
+             cluster = {{ nodes = 3, warm = {is_warm} }}"
+        ));
         group.bench_function(format!("warm/{is_warm}"), |bencher| bencher.iter(|| run(&scenario)));
     }
     group.finish();
