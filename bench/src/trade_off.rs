@@ -120,13 +120,13 @@ pub fn choices(runs: &[BenchRun], goal: Goal) -> Vec<Choice> {
     choices
 }
 
-/// Finds a setting that might have been chosen if the load generator had not been paused during its run.
+/// Finds a setting that may have missed the goal only because the load generator was paused. Its cost cannot rule it out,
+/// since a pause changes the batches.
 pub(crate) fn lost_by_pause(runs: &[BenchRun], goal: Goal) -> Option<&BenchRun> {
     if runs.len() < 2 {
         return None;
     }
 
-    let rank = |run: &BenchRun| (cores(run), cost(run));
     // Without a goal for latency, a pause must have cost the run its rate.
     let is_explained = |run: &BenchRun| {
         telling_pauses(run).is_some_and(|pauses| {
@@ -139,10 +139,9 @@ pub(crate) fn lost_by_pause(runs: &[BenchRun], goal: Goal) -> Option<&BenchRun> 
             let is_sure = choice.fit.contains(number) && !choice.doubtful.contains(number);
             !is_sure && !choice.leaders.contains(number)
         };
-        let would_lead = |run: &BenchRun| choice.best().is_none_or(|best| rank(run) <= rank(&runs[best]));
 
         let mut losers = choice.runs.iter().filter(has_lost).map(|number| &runs[*number]);
-        losers.find(|run| !is_unranked(run) && is_explained(run) && would_lead(run))
+        losers.find(|run| !is_unranked(run) && is_explained(run))
     })
 }
 

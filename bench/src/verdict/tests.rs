@@ -352,12 +352,12 @@ fn a_pause_rules_out_no_setting_of_a_sweep() {
     };
     let [open, chosen] = [(Verdict::Inconclusive, false), (Verdict::Pass, true)];
     assert_eq!(sweep([paused(behind(cheap()), 2), dear()], None), open);
+    assert_eq!(sweep([cheap(), paused(behind(dear()), 2)], None), open);
     assert_eq!(sweep([paused(behind(cheap()), 2), behind(dear())], None), open);
     assert_eq!(sweep([paused(stalled(cheap()), 20), dear()], Some(Span::from_millis(20))), open);
 
     assert_eq!(sweep([behind(cheap()), dear()], None), chosen);
     assert_eq!(sweep([paused(cheap(), 2), dear()], None), chosen);
-    assert_eq!(sweep([cheap(), paused(behind(dear()), 2)], None), chosen, "it costs more anyway");
     assert_eq!(sweep([behind(cheap()), behind(dear())], None), (Verdict::Fail, false));
 }
 
