@@ -1,5 +1,7 @@
 """Runs `trial serve --stand-in`, and tells every running cluster where each test begins and ends."""
 
+from __future__ import annotations
+
 import atexit
 import json
 import os

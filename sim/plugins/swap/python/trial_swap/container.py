@@ -4,6 +4,8 @@ The class stays the same object, and keeps its constructor and its `with_...` me
 between itself and `DockerContainer`, whose `start` runs Trial. Subclasses therefore work too.
 """
 
+from __future__ import annotations
+
 import functools
 import inspect
 import re

@@ -14,9 +14,9 @@ import pytest
 from . import clients, cluster, install, notes, settings
 from .binary import TrialError
 
-type Wrapper = Generator[None, Any]
+Wrapper = Generator[None, Any, None]
 
-# Python reads no .start files on PYTHONPATH. Then this is the first call, and Testcontainers may be loaded already.
+# Python reads no .start or .pth files on PYTHONPATH. Then this is the first call, and Testcontainers may be loaded already.
 install()
 
 
