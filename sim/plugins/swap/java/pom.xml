@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The script `build` runs this file. It sets `revision` and `work`, and puts the binary into ${work}/resources. -->
+<!-- The scripts `build` and `write-agent` run this file. They set `revision` and `work`, and fill ${work}/resources. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>trial</groupId>
@@ -9,6 +9,8 @@
   <properties>
     <revision>0-SNAPSHOT</revision>
     <work>${project.basedir}/../../../../target/plugins/swap-java</work>
+    <jar.package>trial.swap</jar.package>
+    <jar.premain>Entries</jar.premain>
     <!-- The jar joins existing projects, whose Spring may scan it and cannot read newer class files. -->
     <maven.compiler.release>11</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -16,12 +18,6 @@
   </properties>
 
   <dependencies>
-    <dependency>
-      <groupId>org.ow2.asm</groupId>
-      <artifactId>asm-commons</artifactId>
-      <version>9.11.1</version>
-    </dependency>
-
     <!-- The user's project brings these, in releases of its choice. Old ones here keep newer methods out of the code. -->
     <dependency>
       <groupId>org.junit.platform</groupId>
@@ -58,7 +54,6 @@
   <build>
     <directory>${work}/target</directory>
     <resources>
-      <resource><directory>src/main/resources</directory></resource>
       <resource><directory>${work}/resources</directory></resource>
     </resources>
     <plugins>
@@ -77,6 +72,7 @@
                 <root>${project.basedir}/src/main/java</root>
                 <root>${project.basedir}/../../junit/src/main/java/trial/internal</root>
               </compileSourceRoots>
+              <createMissingPackageInfoClass>false</createMissingPackageInfoClass>
               <!-- Inline concatenation spares each test run the start-up of invokedynamic. -->
               <compilerArgs><arg>-Xlint:all,-classfile,-path</arg><arg>-Werror</arg><arg>-XDstringConcat=inline</arg></compilerArgs>
             </configuration>
@@ -93,7 +89,7 @@
         <configuration>
           <archive>
             <addMavenDescriptor>false</addMavenDescriptor>
-            <manifestEntries><Premain-Class>trial.swap.Entries</Premain-Class></manifestEntries>
+            <manifestEntries><Premain-Class>${jar.package}.${jar.premain}</Premain-Class></manifestEntries>
           </archive>
         </configuration>
       </plugin>
@@ -106,15 +102,11 @@
             <goals><goal>shade</goal></goals>
             <configuration>
               <createDependencyReducedPom>false</createDependencyReducedPom>
-              <filters>
-                <filter>
-                  <artifact>org.ow2.asm:*</artifact>
-                  <includes><include>org/**</include></includes>
-                </filter>
-              </filters>
               <relocations>
-                <relocation><pattern>org.objectweb.asm</pattern><shadedPattern>trial.swap.shaded.asm</shadedPattern></relocation>
-                <relocation><pattern>trial.internal</pattern><shadedPattern>trial.swap.shaded.internal</shadedPattern></relocation>
+                <!-- trial-junit has these classes too, perhaps in another release. -->
+                <relocation><pattern>trial.internal</pattern><shadedPattern>${jar.package}.shaded.internal</shadedPattern></relocation>
+                <!-- The last dot spares the name of the property trial.swap. -->
+                <relocation><pattern>trial.swap.</pattern><shadedPattern>${jar.package}.</shadedPattern></relocation>
               </relocations>
             </configuration>
           </execution>

@@ -18,9 +18,13 @@ final class ContainerPatches {
 
     private ContainerPatches() {}
 
+    static boolean hasLibrary() {
+        return CLIENT_PORTS.keySet().stream().anyMatch(Patch::exists);
+    }
+
     /** Returns false if the library is absent. */
     static boolean install() {
-        if (CLIENT_PORTS.keySet().stream().noneMatch(Patch::exists)) {
+        if (!hasLibrary()) {
             return false;
         }
 

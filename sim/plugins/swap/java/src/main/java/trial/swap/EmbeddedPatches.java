@@ -13,9 +13,13 @@ final class EmbeddedPatches {
 
     private EmbeddedPatches() {}
 
+    static boolean hasLibrary() {
+        return Patch.exists(BROKER);
+    }
+
     /** Returns false if the library is absent. */
     static boolean install() {
-        if (!Patch.exists(BROKER)) {
+        if (!hasLibrary()) {
             return false;
         }
 
