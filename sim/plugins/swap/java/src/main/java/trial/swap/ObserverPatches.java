@@ -27,7 +27,11 @@ final class ObserverPatches implements ClassFileTransformer {
             case "org/springframework/boot/kafka/autoconfigure/KafkaProperties":
             case "org/springframework/boot/kafka/autoconfigure/KafkaProperties$Producer":
             case "org/springframework/boot/kafka/autoconfigure/KafkaProperties$Consumer":
-                return bootProperties(edit(bytes)).toBytes();
+                return bootProperties(edit(bytes), "buildProducerProperties", "buildConsumerProperties", "buildProperties").toBytes();
+            // Boot 4.2 configures its factories with these, and no longer calls the methods above.
+            case "org/springframework/boot/kafka/autoconfigure/KafkaConfigBuilder$ProducerConfigBuilder":
+            case "org/springframework/boot/kafka/autoconfigure/KafkaConfigBuilder$ConsumerConfigBuilder":
+                return bootProperties(edit(bytes), "build").toBytes();
             // In early releases, this interface makes the copies.
             case "org/springframework/kafka/core/ProducerFactory":
             case "org/springframework/kafka/core/DefaultKafkaProducerFactory":
@@ -55,9 +59,9 @@ final class ObserverPatches implements ClassFileTransformer {
         return editor;
     }
 
-    private static ClassEditor bootProperties(ClassEditor editor) {
+    private static ClassEditor bootProperties(ClassEditor editor, String... methods) {
         Hook mark = quietly((properties, arguments) -> ClientReports.markAsFromBoot(properties));
-        for (String method : new String[] {"buildProducerProperties", "buildConsumerProperties", "buildProperties"}) {
+        for (String method : methods) {
             editor.filterResult(method, (properties, arguments) -> {
                 mark.call(properties, arguments);
                 return properties;
