@@ -24,6 +24,8 @@ const OPTIONS = {
 };
 /** @type {Record<string, string>} The other names that librdkafka has for a setting. */
 const ALIASES = { "max.in.flight": "max.in.flight.requests.per.connection", "queue.buffering.max.ms": "linger.ms" };
+/** librdkafka's settings for topics. If a client has a topic map, it silently ignores them in the first map. */
+const TOPIC_SETTING = /^(acks|request\.required\.acks|(request|message|delivery)\.timeout\.ms|auto\.offset\.reset)$/;
 
 /** @type {{ built: Built, shared?: Internal } | undefined} The client that KafkaJS is building right now. */
 let building;
@@ -102,15 +104,16 @@ function kafkaJsCluster(Cluster) {
 /**
  * Every client of node-rdkafka, and of Confluent's fork of it, calls this base constructor once.
  * @param {Internal} Client
+ * @param {object} [defaultTopicConfig]
  */
-function callbackClient(Client) {
+function callbackClient(Client, defaultTopicConfig) {
   return new Proxy(Client, {
     apply(target, client, args) {
       const [config, nativeClass, topicConfig, ...rest] = args;
       const kind = (client?.produce && "producer") || (client?.subscribe && "consumer");
       if (!kind || !config) return Reflect.apply(target, client, args);
 
-      const settings = fromLibrdkafka({ ...config, ...topicConfig });
+      const settings = fromBothMaps(config, topicConfig ?? defaultTopicConfig);
       const outer = promised.get(config["client.id"]);
       if (outer) {
         outer.amend({ defaults: settings });
@@ -124,6 +127,14 @@ function callbackClient(Client) {
       return result;
     },
   });
+}
+
+/**
+ * Unlike Confluent's fork, node-rdkafka always has a topic map.
+ * @param {Internal} Client
+ */
+function nodeRdkafkaClient(Client) {
+  return callbackClient(Client, {});
 }
 
 /**
@@ -178,6 +189,18 @@ function fromKafkaJs(options) {
   };
 }
 
+/**
+ * @param {Record<string, unknown>} config
+ * @param {Record<string, unknown> | undefined} topicConfig
+ */
+function fromBothMaps(config, topicConfig) {
+  const settings = fromLibrdkafka(config);
+  if (!topicConfig) return settings;
+
+  const kept = Object.entries(settings).filter(([name]) => !TOPIC_SETTING.test(name));
+  return { ...Object.fromEntries(kept), ...fromLibrdkafka(topicConfig) };
+}
+
 /** @param {Record<string, unknown>} config */
 function fromLibrdkafka(config) {
   const entries = Object.entries(config).map(([name, value]) => [ALIASES[name] ?? name.replace(/^topic\./, ""), value]);
@@ -192,4 +215,4 @@ function pick(options, names) {
   return Object.fromEntries(names.map((name) => [name, options?.[name]]));
 }
 
-module.exports = { callbackClient, kafkaJs, kafkaJsCluster, promiseClient };
+module.exports = { callbackClient, kafkaJs, kafkaJsCluster, nodeRdkafkaClient, promiseClient };

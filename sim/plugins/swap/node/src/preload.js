@@ -9,7 +9,7 @@ const CONTAINER = "@testcontainers/kafka/build/index.js";
 const OBSERVED = new Map([
   ["kafkajs/src/index.js", "kafkaJs"],
   ["kafkajs/src/cluster/index.js", "kafkaJsCluster"],
-  ["node-rdkafka/lib/client.js", "callbackClient"],
+  ["node-rdkafka/lib/client.js", "nodeRdkafkaClient"],
   ["@confluentinc/kafka-javascript/lib/client.js", "callbackClient"],
   ["@confluentinc/kafka-javascript/lib/kafkajs/_producer.js", "promiseClient"],
   ["@confluentinc/kafka-javascript/lib/kafkajs/_consumer.js", "promiseClient"],
@@ -31,12 +31,15 @@ Reflect.set(Module.prototype, "_compile", compileRewritten);
 function readRewritten(...args) {
   const [path] = args;
   const content = Reflect.apply(readFileSync, this, args);
-  if (typeof path !== "string" || typeof content !== "string") return content;
+  if (typeof path !== "string") return content;
 
   const name = moduleName(path);
   if (name !== CONTAINER && !OBSERVED.has(name)) return content;
   const isRunner = /node_modules\/(jest-runtime|@jest\/transform|vitest)\//.test(String(new Error().stack));
-  return isRunner ? rewrite(path, content) : content;
+  if (!isRunner) return content;
+
+  const source = rewrite(path, String(content));
+  return typeof content === "string" ? source : Buffer.from(source);
 }
 Reflect.set(fs, "readFileSync", readRewritten);
 Module.syncBuiltinESMExports();
