@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -9,6 +10,7 @@ import time
 from pathlib import Path
 
 import pytest
+import trial_swap.settings
 
 SUITES = Path(__file__).parent / "suites"
 ANNOUNCEMENT = "trial: Trial stands in for Testcontainers' KafkaContainer. Set TRIAL_SWAP=off for the original broker."
@@ -23,6 +25,34 @@ def python(*arguments, code=0, **variables):
     )
     assert ended.returncode == code, ended.stdout + ended.stderr
     return ended
+
+
+@pytest.fixture
+def campaign(tmp_path):
+    """Unpacks the adapter as `trial campaign` does, and returns the variables for a run."""
+    unpacked = tmp_path / "python"
+    shutil.copytree(Path(trial_swap.__file__).parent, unpacked / "trial_swap", ignore=shutil.ignore_patterns("bin"))
+    shutil.copy(SUITES.parent / "sitecustomize.py", unpacked)
+    (tmp_path / "settings").write_text("acks\nretries\nenable.idempotence\ngroup.id\nenable.auto.commit\nauto.offset.reset\n")
+    return {"PYTHONPATH": str(unpacked), "TRIAL": trial_swap.settings.binary(), "TRIAL_OBSERVE": str(tmp_path)}
+
+
+def test_a_campaign_reports_clients_and_loads_the_plugin_under_xdist(campaign):
+    # Without autoloading, pytest ignores the wheel's entry point. Only the plugin shows a worker's notes.
+    ended = python("-m", "pytest", "-p", "xdist", "-n", "1", "observed.py", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", **campaign)
+    assert ended.stderr.count(ANNOUNCEMENT) == 1
+
+
+def test_a_campaign_loads_the_plugin_once_beside_the_wheel(campaign):
+    python("-m", "pytest", "-W", "error::pytest.PytestAssertRewriteWarning", "--markers", **campaign)
+
+
+def test_a_campaign_needs_no_wheel_and_runs_the_shadowed_sitecustomize(campaign, tmp_path):
+    (tmp_path / "sitecustomize.py").write_text("print('shadowed')")
+    campaign["PYTHONPATH"] += f":{tmp_path}"
+    # With -S, the wheel does not start.
+    script = "import sitecustomize, sys; print(type(sys.meta_path[0]).__module__, sys.path[1] + ':' + sys.path[2])"
+    assert python("-S", "-c", script, **campaign).stdout == f"shadowed\ntrial_swap {campaign['PYTHONPATH']}\n"
 
 
 def test_duplicates_are_reported_for_the_right_tests():
