@@ -19,6 +19,7 @@ prometheus      trial import reads a known load, and weeks of history, from a re
 history         from the history of three real brokers, trial size predicts their CPU use under two other loads
 kubernetes      campaigns and benchmarks under a real API server and Job controller, with a stand-in for the kubelet
 compose         imports agree with docker compose config, and clients in other network namespaces reach the override of trial compose
+precedence      trial import ranks the settings files of 1,000 random projects as Spring Boot and Quarkus do
 apps            trial test must pass each example application, and fail each of its mistakes
 shelf           trial test must pass ten well-known programs with the settings for their guarantees, and fail them without
 client-bugs     the search of trial test finds real bugs in old releases of five clients, and passes their fixes (about four hours)
@@ -184,6 +185,12 @@ part_compose() {
   [ "$(id -u)" = 0 ] || as_root=(sudo --preserve-env=TRIAL)
   needs 'the right to make network namespaces' "${as_root[@]}" unshare --net true
   "${as_root[@]}" env "PATH=$PWD/target/compose/bin:$PATH:/usr/sbin" python3 -B scripts/real/compose/run
+}
+
+part_precedence() {
+  tools python java
+  # The Rust tests have seed 1.
+  scripts/real/precedence/compare --seed 2 --count "$(amount 1000 100)"
 }
 
 part_apps() {
