@@ -2,6 +2,7 @@
 const assert = require("node:assert");
 const { execFile, spawn } = require("node:child_process");
 const { once } = require("node:events");
+const fs = require("node:fs");
 const net = require("node:net");
 const { describe, it } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
@@ -15,13 +16,34 @@ const RUNNERS = {
   mocha: ["node_modules/.bin/mocha", "--timeout=60000", "mocha.test.js"],
   node: ["--test", "--test-reporter=spec", "node.test.mjs"],
 };
+const REQUIRES = `${IMPORT} const { Kafka } = require("kafkajs"); const { checkKafkaJs } = require("./observed.js");`;
+const IMPORTS = REQUIRES.replace(/const (.*?) = require\((.*?)\)/g, "import $1 from $2");
+const BARE_RUNNERS = {
+  jest: {
+    file: "a.spec.js",
+    head: REQUIRES,
+    args: ["../node_modules/.bin/jest", "--rootDir=.", "--testTimeout=60000"],
+  },
+  vitest: {
+    file: "b.spec.ts",
+    // The types take lines that the compiled code lacks.
+    head: `${IMPORTS}\ninterface Order {\n  id: string;\n}`,
+    args: ["../node_modules/.bin/vitest", "run", "--globals", "--testTimeout=60000"],
+  },
+  mocha: { file: "c.spec.mjs", head: IMPORTS, args: ["../node_modules/.bin/mocha", "--exit", "--timeout=60000"] },
+  node: {
+    file: "d.spec.mjs",
+    head: `${IMPORTS} import { it } from "node:test";`,
+    args: ["--test", "--test-force-exit"],
+  },
+};
 // With TRIAL_DUPLICATES=fail, the two tests of the planted duplicate fail, and only for that reason.
 const TWO_OF_FOUR = /2 failed\W+2 passed|2 passing.*\s+2 failing|pass 2\W+fail 2/;
 
-async function node(args, variables = {}, expectedCode = 0) {
+async function node(args, variables = {}, expectedCode = 0, cwd = ".") {
   const env = { ...process.env, NO_COLOR: "1", ...variables };
   const { code, output } = await new Promise((resolve) => {
-    execFile(process.execPath, args, { env, timeout: 300_000 }, (error, stdout, stderr) => {
+    execFile(process.execPath, args, { cwd, env, timeout: 300_000 }, (error, stdout, stderr) => {
       resolve({ code: error ? error.code : 0, output: stdout + stderr });
     });
   });
@@ -34,6 +56,21 @@ function reported(output) {
   return [...new Set([...findings].map(([, test, suite]) => `${suite} ${test}`))];
 }
 
+/** Runs Node as `trial campaign` does, in a project that has the original package. `check` has prepared both. */
+async function campaign(args) {
+  const folder = fs.mkdtempSync(`${__dirname}/observed-`);
+  fs.writeFileSync(
+    `${folder}/settings`,
+    "acks\nretries\nenable.idempotence\ngroup.id\nenable.auto.commit\nauto.offset.reset\n",
+  );
+  const variables = {
+    NODE_OPTIONS: `--require ${__dirname}/../unpacked/node_modules/trial-swap/src/preload.js`,
+    TRIAL: require("@testcontainers/kafka/src/settings.js").binary(),
+    TRIAL_OBSERVE: folder,
+  };
+  return await node(args, variables, 0, "bare");
+}
+
 describe("trial-swap", { concurrency: 3 }, () => {
   for (const [runner, args] of Object.entries(RUNNERS)) {
     it(`fails the tests with a duplicate under ${runner}`, async () => {
@@ -43,6 +80,29 @@ describe("trial-swap", { concurrency: 3 }, () => {
       assert.doesNotMatch(output, /deep-equal|deepStrictEqual|trial: warning/);
     });
   }
+
+  for (const [runner, { file, head, args }] of Object.entries(BARE_RUNNERS)) {
+    it(`swaps and reports without the package under ${runner}`, async () => {
+      const test = `it("reports", () => checkKafkaJs(KafkaContainer, Kafka, (kafka) => kafka.consumer({ groupId: "g", maxWaitTimeInMs: 10 })));`;
+      fs.writeFileSync(`bare/${file}`, `${head}\n${test}\n`);
+      assert((await campaign([...args, file])).includes(ANNOUNCEMENT));
+    });
+  }
+
+  it("reports the clients of each library, and tags their ids", async () => {
+    const script = `import observed from "./observed.js";
+      await observed.checkCallbackInterface("node-rdkafka");
+      await observed.checkCallbackInterface("@confluentinc/kafka-javascript");
+      await observed.checkPromiseInterface();
+      await observed.checkKafkaJsOnTheWire();
+      process.exit();`;
+    await campaign(["-e", script]);
+  });
+
+  it("shows other programs the real files", async () => {
+    const script = 'fs.readFileSync(require.resolve("kafkajs/src"), "utf8").includes("trial")';
+    assert.strictEqual(await campaign(["-p", script]), "false\n");
+  });
 
   it("only reports duplicates by default", async () => {
     const output = await node([...RUNNERS.mocha, "--grep=planted"], { TRIAL_DUPLICATES: "report" });
