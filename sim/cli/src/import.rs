@@ -148,6 +148,8 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
         variables: shell_variables(),
         env_files: import.env_file.clone(),
         working_folder: None,
+        question: None,
+        observed: None,
         app_profiles: import.app_profile.clone(),
         clients_only: import.clients_only,
         failing_brokers: None,

@@ -4,13 +4,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, ensure};
 use trial_campaign::campaign::{Defect, FileAdvice, ImportFacts, Origins};
-use trial_commands::campaign::files::{FileArgs, ImportedDesign};
+use trial_commands::campaign::files::{Asked, FileArgs, ImportedDesign};
 use trial_commands::input::{Kind, Named};
-use trial_import::{Advice, Design, ImportOptions, Imported};
+use trial_import::{Advice, Design, ImportOptions, Imported, Question};
+use trial_node::Promise;
 use trial_reports::SettingEdit;
 use trial_sorted::SortedMap;
 
 use crate::import_notes::{print_import, print_notes};
+use crate::observe::observe;
 
 /// Returns the scenario for a file that describes a deployment.
 pub fn scenario_of(file: &Path) -> Result<String> {
@@ -19,12 +21,9 @@ pub fn scenario_of(file: &Path) -> Result<String> {
     Ok(imported.toml)
 }
 
-/// Imports a repository or files for a campaign, of whose brokers `failing_brokers` may fail at once.
-pub fn design_of(
-    paths: &[PathBuf],
-    flags: &FileArgs,
-    failing_brokers: Option<u32>,
-) -> Result<ImportedDesign> {
+/// Imports a repository or files for a campaign, after a run of its tests if the user has named their command.
+pub fn design_of(paths: &[PathBuf], flags: &FileArgs, asked: Asked) -> Result<ImportedDesign> {
+    let observation = if flags.command.is_empty() { None } else { Some(observe(&paths[0], &flags.command)?) };
     let options = ImportOptions {
         app_profiles: flags.app_profile.clone(),
         clients_only: flags.clients_only,
@@ -33,19 +32,41 @@ pub fn design_of(
         cluster: flags.cluster.clone(),
         profiles: flags.profile.clone(),
         env_files: flags.env_file.clone(),
-        failing_brokers,
+        failing_brokers: asked.failing_brokers,
+        question: Some(Question { promise: asked.promise, chooses_reset: asked.chooses_reset }),
+        observed: observation.as_ref().map(|it| it.clients.clone()),
         ..ImportOptions::default()
     };
     let imported = import(paths, &options_for(&paths[0], options))?;
     print_import(&imported, true);
 
-    let Design { made_up, unknown, profiles, defects, brokers, origins } = imported.design;
-    let defects = defects.into_iter().map(|it| Defect { what: it.what, changes: in_files(it.changes) });
+    let Design { made_up, unknown, profiles, defects, sources, description, brokers, origins } = imported.design;
+    let defect = |it: trial_import::Defect| Defect { what: it.what, changes: in_files(it.changes), comes_last: it.comes_last };
+    let mut facts = ImportFacts {
+        assumed: made_up,
+        unknown,
+        profiles,
+        defects: defects.into_iter().map(defect).collect(),
+        sources,
+        code_test: origins.code_test(),
+        ..ImportFacts::default()
+    };
+    if let Some(observation) = observation {
+        let forbids_duplicates = matches!(asked.promise, Some(Promise::ExactlyOnce | Promise::AtMostOnce));
+        if forbids_duplicates || observation.fails_on_duplicates {
+            let defect = |what| Defect { what, changes: Vec::new(), comes_last: false };
+            facts.defects.extend(observation.duplicates.into_iter().map(defect));
+        } else {
+            facts.duplicates = observation.duplicates;
+        }
+    }
+
     Ok(ImportedDesign {
         scenario: imported.toml,
         has_clients: origins.has_clients(),
         brokers,
-        facts: ImportFacts { assumed: made_up, unknown, profiles, defects: defects.collect(), hint: None },
+        facts,
+        description: description.map(|text| (trial_import::observed::FILE_NAME, text)),
         origins: Box::new(ImportOrigins(origins)),
     })
 }

@@ -14,6 +14,7 @@ mod huge_pages;
 mod import_notes;
 mod importer;
 mod keeper;
+mod observe;
 mod open_files;
 mod project;
 mod real;

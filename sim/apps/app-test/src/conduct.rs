@@ -1,15 +1,15 @@
 //! Collects what an application's requests show about it. That chooses the tries and the waits, and explains
 //! harm and stalls. It never decides whether records were harmed.
 
-use bytes::Buf;
 use trial_node::Span;
+use trial_serve::{Shown, Software};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
 use trial_wire::messages::{
-    FetchRequest, ListOffsetsRequest, OffsetFetchRequest, OffsetFetchResponse, ProduceRequest,
+    FetchRequest, ListOffsetsRequest, OffsetFetchResponse, ProduceRequest,
     ShareFetchResponse,
 };
-use trial_wire::{ApiKey, Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 use trial_world::pushback::for_each_error;
 
 use crate::client_bugs::{self, Hang, Library};
@@ -214,6 +214,9 @@ impl Conduct {
             self.owes_offsets = api == ApiKey::AddOffsetsToTxn;
         }
 
+        for shown in Shown::by(request, &|name, id| self.name(name, id).to_owned()) {
+            self.learn(shown);
+        }
         match request {
             RequestKind::Produce(produce) => {
                 self.knows_abortable |= version >= 11;
@@ -221,12 +224,6 @@ impl Conduct {
             }
             RequestKind::Fetch(fetch) => self.fetch(fetch),
             RequestKind::ListOffsets(request) => self.listed_offsets(request),
-            RequestKind::ApiVersions(hello) => {
-                self.is_java |= &*hello.client_software_name == "apache-kafka-java";
-                // Its bindings give their own name, and mention it in their version.
-                self.is_librdkafka |= hello.client_software_name.contains("rdkafka")
-                    || hello.client_software_version.contains("rdkafka");
-            }
             RequestKind::Metadata(metadata) => {
                 let names = metadata.topics.iter().flatten().filter_map(|topic| topic.name.as_ref());
                 let names = names.map(|name| name.to_string());
@@ -237,20 +234,10 @@ impl Conduct {
                 self.named_topics.extend(names);
             }
             RequestKind::FindCoordinator(lookup) => self.has_consumer |= lookup.key_type == 0,
-            RequestKind::JoinGroup(join) => {
-                self.join = Some(api);
-                self.subscribed.extend(
-                    join.protocols.first().and_then(|it| subscription(&it.metadata)).unwrap_or_default(),
-                );
-                self.session = self.session.max(timeout(join.session_timeout_ms));
-            }
             RequestKind::SyncGroup(sync) if !sync.assignments.is_empty() => self.is_assigning = false,
-            RequestKind::StreamsGroupHeartbeat(_) => self.join = Some(api),
-            RequestKind::ConsumerGroupHeartbeat(heartbeat) => {
-                self.join = Some(api);
-                self.subscribed
-                    .extend(heartbeat.subscribed_topic_names.iter().flatten().map(|name| name.to_string()));
-            }
+            RequestKind::JoinGroup(_)
+            | RequestKind::ConsumerGroupHeartbeat(_)
+            | RequestKind::StreamsGroupHeartbeat(_) => self.join = Some(api),
             RequestKind::ShareGroupHeartbeat(heartbeat) => {
                 self.join = Some(api);
                 self.group = Some(heartbeat.group_id.to_string());
@@ -258,11 +245,7 @@ impl Conduct {
             RequestKind::ShareAcknowledge(acknowledge) if !acknowledge.topics.is_empty() => {
                 self.wrote(api, None)
             }
-            RequestKind::InitProducerId(init) if init.transactional_id.is_some() => {
-                self.transaction_timeout = self.transaction_timeout.max(timeout(init.transaction_timeout_ms));
-            }
 
-            RequestKind::OffsetFetch(fetch) => self.asked_for_offsets(fetch),
             RequestKind::OffsetCommit(commit) => {
                 for topic in &commit.topics {
                     let name = self.name(&topic.name, topic.topic_id).to_owned();
@@ -417,16 +400,34 @@ impl Conduct {
         }
     }
 
-    fn asked_for_offsets(&mut self, request: &OffsetFetchRequest) {
-        let single = request.topics.iter().flatten().map(|it| (&request.group_id, &it.name, Uuid::default()));
-        let batched = request.groups.iter().flat_map(|group| {
-            group.topics.iter().flatten().map(move |it| (&group.group_id, &it.name, it.topic_id))
-        });
-        for (group, name, id) in single.chain(batched) {
-            let name = self.name(name, id).to_owned();
-            if !self.tables.contains(&name) {
-                self.groups.entry(name).or_insert_with(|| group.to_string());
+    fn learn(&mut self, shown: Shown) {
+        match shown {
+            Shown::Uses(software) => {
+                self.is_java |= software == Software::Java;
+                self.is_librdkafka |= software == Software::Librdkafka;
             }
+            Shown::Wrote { topic, acks, is_idempotent, .. } => {
+                self.has_weak_acks |= acks != -1;
+                self.has_writes_without_idempotence |= !is_idempotent;
+                if acks == 0 {
+                    self.topics_without_acks.insert(topic.clone());
+                }
+                self.wrote(ApiKey::Produce, Some(topic));
+            }
+            Shown::Read { topic, is_committed } => {
+                self.has_consumer |= !self.tables.contains(&topic);
+                self.reads_uncommitted |= !is_committed && self.fed.contains(&topic);
+                self.named_topics.insert(topic);
+            }
+            Shown::Joined { topics, session_ms, .. } => {
+                self.subscribed.extend(topics);
+                self.session = self.session.max(session_ms.and_then(timeout));
+            }
+            Shown::AskedForOffsets { group, topic } if !self.tables.contains(&topic) => {
+                self.groups.entry(topic).or_insert(group);
+            }
+            Shown::TransactionTimeout(ms) => self.transaction_timeout = self.transaction_timeout.max(timeout(ms)),
+            Shown::AskedForOffsets { .. } | Shown::OffsetsInTransaction(_) => {}
         }
     }
 
@@ -435,33 +436,21 @@ impl Conduct {
             produce.topic_data.iter().flat_map(|it| &it.partition_data).filter_map(|it| it.records.as_ref());
         self.largest_batches[0] = self.largest_batches[0].max(all.map(|it| it.len()).sum());
 
-        self.has_weak_acks |= produce.acks != -1;
         for topic in &produce.topic_data {
-            let batches = topic.partition_data.iter().filter_map(|partition| partition.records.as_ref());
-            let mut headers = batches.filter_map(|records| Batch::peek(records).ok());
-            self.has_writes_without_idempotence |= headers.any(|header| header.producer_id < 0);
-
-            let name = self.name(&topic.name, topic.topic_id).to_owned();
             if let Some(partition) = topic.partition_data.first() {
-                self.latest_partitions.insert(name.clone(), partition.index);
+                let name = self.name(&topic.name, topic.topic_id).to_owned();
+                self.latest_partitions.insert(name, partition.index);
             }
-            if produce.acks == 0 {
-                self.topics_without_acks.insert(name.clone());
-            }
-            self.wrote(ApiKey::Produce, Some(name));
         }
     }
 
     fn fetch(&mut self, fetch: &FetchRequest) {
         for topic in &fetch.topics {
             let name = self.name(&topic.topic, topic.topic_id).to_owned();
-            self.has_consumer |= !self.tables.contains(&name);
-            self.reads_uncommitted |= fetch.isolation_level == 0 && self.fed.contains(&name);
             for it in &topic.partitions {
                 self.positions.insert((name.clone(), it.partition), it.fetch_offset);
                 self.resumptions.fetched((name.clone(), it.partition), it.fetch_offset);
             }
-            self.named_topics.insert(name);
         }
     }
 
@@ -491,17 +480,6 @@ impl Conduct {
 /// A broker refuses more than its own limits, which an operator may raise to some hours.
 fn timeout(ms: i32) -> Option<Span> {
     u64::try_from(ms).ok().filter(|ms| *ms <= 4 * 3_600_000).map(Span::from_millis)
-}
-
-/// Reads the topics in a consumer's metadata. In all versions, they follow the version's number.
-fn subscription(mut metadata: &[u8]) -> Option<Vec<String>> {
-    metadata.try_get_i16().ok()?;
-    let count = metadata.try_get_i32().ok()?;
-    let topic = |_| {
-        let length = metadata.try_get_u16().ok()?;
-        Some(String::from_utf8_lossy(metadata.split_off(..usize::from(length))?).into_owned())
-    };
-    (0..count).map(topic).collect()
 }
 
 #[cfg(test)]

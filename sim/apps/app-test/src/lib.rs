@@ -68,7 +68,7 @@ pub use http::HttpTarget;
 pub use obstacle::Obstacle;
 pub use outside::Outside;
 pub use plan::{App, Input, InputRecord, InputSource, Route, Selection, Sink, Template, TestPlan, Timing};
-pub use rig::DEFAULT_CLUSTER;
+pub use rig::{BOOTSTRAP_VARIABLES, DEFAULT_CLUSTER, with_brokers};
 pub use secrets::{Secrets, is_plain_header};
 pub use subject::values::wrong_values;
 pub use subject::{ReadText, Subject};

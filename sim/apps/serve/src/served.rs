@@ -17,6 +17,7 @@ use trial_wire::message::MessageError;
 
 use crate::duplicates::{self, Reply, Resends, Strictness, TestCall, TestWatch};
 use crate::hints::VersionHints;
+use crate::observer::{Observer, Sighting};
 use crate::patterns::pattern_notes;
 use crate::session::{self, RecordedCheckpoint};
 use crate::{
@@ -33,6 +34,7 @@ pub struct ServedRun {
     on_error: fn(&GivenError),
     resends: Option<Box<Resends>>,
     tests: Option<Box<TestWatch>>,
+    observer: Option<Box<Observer>>,
 }
 
 impl ServedRun {
@@ -55,6 +57,7 @@ impl ServedRun {
             on_error: |_| (),
             resends: None,
             tests: None,
+            observer: None,
         }
     }
 
@@ -90,7 +93,12 @@ impl ServedRun {
         self.tests = Some(Box::new(TestWatch::new(strictness)));
     }
 
-    /// Says how much that search has tried, if any test has run.
+    /// Calls `report` once for each thing that a client shows of itself. That changes requests too.
+    pub fn observe(&mut self, report: Box<dyn FnMut(&Sighting)>) {
+        self.observer = Some(Box::new(Observer::new(report)));
+    }
+
+    /// Says how much the search for duplicates has tried, if any test has run.
     pub fn tests_summary(&self) -> Option<String> {
         self.tests.as_ref()?.summary()
     }
@@ -109,6 +117,14 @@ impl ServedRun {
         self.hints.closed(conn);
         self.resends.iter_mut().for_each(|resends| resends.closed(conn));
         self.tests.iter_mut().for_each(|tests| tests.closed(conn));
+        self.observer.iter_mut().for_each(|observer| observer.closed(conn));
+    }
+
+    fn report_duplicates(&mut self) {
+        let found = self.tests.as_mut().map(|tests| tests.take_duplicates()).unwrap_or_default();
+        if let Some(observer) = &mut self.observer {
+            found.into_iter().for_each(|duplicate| observer.report(Sighting::Duplicate(duplicate)));
+        }
     }
 }
 
@@ -183,6 +199,9 @@ impl ServedCluster for ServedRun {
     }
 
     fn request(&mut self, conn: ConnId, mut request: Request, _frame: Bytes) -> Result<(), MessageError> {
+        if let Some(observer) = &mut self.observer {
+            observer.request(conn, &mut request);
+        }
         self.hints.request(conn, &request)?;
         if let Some(tests) = &mut self.tests {
             tests.request(self.run.now(), conn, &mut request);
@@ -220,6 +239,9 @@ impl ServedCluster for ServedRun {
             match input {
                 Input::Response { conn, response } => {
                     self.hints.response(now, *conn, &response.body);
+                    if let Some(observer) = &mut self.observer {
+                        observer.response(*conn, response);
+                    }
                     if let Some(resends) = &mut self.resends {
                         resends.response(*conn, response, &mut self.run);
                     }
@@ -235,6 +257,7 @@ impl ServedCluster for ServedRun {
         if let Some(tests) = &mut self.tests {
             tests.look(now);
         }
+        self.report_duplicates();
         arrivals
     }
 
@@ -243,6 +266,7 @@ impl ServedCluster for ServedRun {
             Some(tests) => tests.call(self.run.now(), call, reply),
             None => drop(reply.send(Err(duplicates::SWITCHED_OFF.to_owned()))),
         }
+        self.report_duplicates();
     }
 
     fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {

@@ -3,8 +3,13 @@
 //! The adapter writes a [`TestBroker`] as one line of JSON, and keeps standard input open for as long as it needs the cluster. It
 //! reads the lines `bootstrap.servers=` and `control=`, and shows all others to the user. The session leaves no file, and ends
 //! at once. If the broker has failed by then, it says so, but only the tests' own assertions decide.
+//!
+//! Under `trial campaign . -- COMMAND`, it also reports what its clients show.
 
+use std::fs::File;
+use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
 use trial_commands::out::{complain, say};
@@ -42,6 +47,9 @@ pub(super) fn serve() -> Result<()> {
             super::print_error(given);
         }
     });
+    if let Some(folder) = std::env::var_os(crate::observe::FOLDER_VARIABLE) {
+        report_clients(&mut served, Path::new(&folder))?;
+    }
     super::swap::enable(&mut served, None);
     served.run.run_until(served.run.warm())?;
     served.run.leave_memory_to_caller();
@@ -66,6 +74,16 @@ pub(super) fn serve() -> Result<()> {
     server.run(&mut served, TimeScale::default())?;
     served.tests_summary().inspect(|summary| complain!("{summary}"));
     print_failures(&mut served.run);
+    Ok(())
+}
+
+fn report_clients(served: &mut ServedRun, folder: &Path) -> Result<()> {
+    let path = folder.join(format!("served-{}.ndjson", std::process::id()));
+    let mut file = File::options().create(true).append(true).open(&path).with_context(|| path.display().to_string())?;
+    served.observe(Box::new(move |sighting| {
+        let line = serde_json::to_string(sighting).expect("a sighting has only plain values") + "\n";
+        file.write_all(line.as_bytes()).expect("a lost report could hide a client");
+    }));
     Ok(())
 }
 

@@ -25,6 +25,7 @@ const DEFAULT_SEEDS: u64 = 100;
 Examples:
   trial campaign mine.toml                       100 seeds; results in trial-report/mine-campaign
   trial campaign .                               the clients, topics and cluster of this repository
+  trial campaign . -- mvn test                   the same, with the clients that its tests show
   trial campaign mine.toml --promise exactly-once --survive broker --time-limit 10m
   trial campaign mine.toml --for 1h              continue it for an hour
   trial campaign mine.toml --real --for 20m      search Apache Kafka itself

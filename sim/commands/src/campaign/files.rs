@@ -11,30 +11,46 @@ use std::sync::OnceLock;
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
 use trial_campaign::campaign::{CampaignSummary, FileAdvice, ImportFacts, Origins};
+use trial_node::Promise;
 use trial_reports::layout::Length;
 use trial_reports::promise::Survive;
 use trial_slot::Slot;
 use trial_text::format::counted;
+use trial_user_files::OutputFolder;
 
 use super::CampaignArgs;
 use crate::input::{Kind, Named};
-use crate::out::{self, complain, say};
+use crate::out;
 use crate::results::shrunk::print_lines;
 
 const HEADING: &str = "A repository or files to import";
 /// The lines under one label on the first screen.
 const LINES_MAX: usize = 12;
 
-/// Imports the paths, and prints the notes. The last argument is the number of brokers that may fail.
+/// Imports the paths, and prints the notes.
 pub static IMPORT: Slot<Import> = Slot::new("the importer");
-type Import = fn(&[PathBuf], &FileArgs, Option<u32>) -> Result<ImportedDesign>;
+type Import = fn(&[PathBuf], &FileArgs, Asked) -> Result<ImportedDesign>;
+
+/// The parts of a campaign's question that change how the files are read.
+#[derive(Clone, Copy, Debug)]
+pub struct Asked {
+    /// The guarantee, if there is one.
+    pub promise: Option<Promise>,
+    /// The number of brokers that may fail at once, if the user gives it.
+    pub failing_brokers: Option<u32>,
+    /// True if `--set` gives the consumers an `auto.offset.reset`.
+    pub chooses_reset: bool,
+}
 
 /// The flags that say how to read a repository.
 #[derive(Debug, Default, Args)]
 pub struct FileArgs {
-    /// More files and folders to import, such as the Compose file to take.
+    /// More files and folders to import, such as the Compose file to take or a log from production.
     #[arg(value_name = "FILE")]
     more: Vec<PathBuf>,
+    /// The command that runs the repository's tests. Trial runs it there in place of their Kafka, and observes the clients.
+    #[arg(last = true, value_name = "COMMAND")]
+    pub command: Vec<String>,
     /// The profiles or environments of applications. [default: those that each takes by itself, or production]
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', help_heading = HEADING)]
     pub app_profile: Vec<String>,
@@ -72,6 +88,8 @@ pub struct ImportedDesign {
     pub brokers: Option<usize>,
     /// The assumptions and the defects.
     pub facts: ImportFacts,
+    /// The name and the text of the file that describes the clients, if the tests have run.
+    pub description: Option<(&'static str, String)>,
     /// The sources of the settings.
     pub origins: Box<dyn Origins>,
 }
@@ -101,6 +119,10 @@ impl FileArgs {
 /// Imports what the user named, unless that is a scenario. Returns the scenario in either case.
 pub(super) fn scenario(args: &CampaignArgs, named: &Named) -> Result<Named> {
     let flags = &args.files;
+    ensure!(
+        flags.command.is_empty() || *named.kind() == Kind::Folder,
+        "a command after -- runs the tests of a repository, and {named} is no folder; try `trial campaign . -- COMMAND`"
+    );
     if !matches!(named.kind(), Kind::Folder | Kind::Deployment) {
         let given = flags.first_given();
         ensure!(
@@ -112,9 +134,12 @@ pub(super) fn scenario(args: &CampaignArgs, named: &Named) -> Result<Named> {
     }
 
     let changes = &args.choices.options.changes;
-    let failing =
-        changes.survive.and_then(|it| if let Survive::Brokers(count) = it { Some(count) } else { None });
-    let mut design = IMPORT.get()(&[&[named.path().to_owned()], &flags.more[..]].concat(), flags, failing)?;
+    let asked = Asked {
+        promise: changes.promise.map_or(Some(Promise::AtLeastOnce), |it| it.delivery),
+        failing_brokers: changes.survive.and_then(|it| if let Survive::Brokers(count) = it { Some(count) } else { None }),
+        chooses_reset: changes.set.iter().any(|it| it.to_string().contains("auto.offset.reset")),
+    };
+    let mut design = IMPORT.get()(&[&[named.path().to_owned()], &flags.more[..]].concat(), flags, asked)?;
     if design.has_clients && changes.promise.is_none() {
         design.scenario.insert_str(0, "promise = \"at-least-once\"\n");
         design.facts.assumed.insert(0, "the guarantee at-least-once (--promise sets another)".to_owned());
@@ -134,6 +159,12 @@ pub(super) fn scenario(args: &CampaignArgs, named: &Named) -> Result<Named> {
     Ok(named.imported_as(text))
 }
 
+/// Writes the description of the clients into the campaign's folder, if the tests have run. Returns its path.
+pub(super) fn save_description(flags: &FileArgs, folder: &Path) -> Result<Option<PathBuf>> {
+    let Some((name, text)) = flags.imported().and_then(|it| it.description.as_ref()) else { return Ok(None) };
+    Ok(Some(OutputFolder::at(folder).put(name, text.as_bytes())?))
+}
+
 /// Prints lines on the user's files under one label. Each stays whole, so that editors can follow it.
 pub(super) fn print(label: &str, lines: &[String]) {
     let shown =
@@ -151,7 +182,7 @@ pub(super) fn print(label: &str, lines: &[String]) {
 #[allow(clippy::disallowed_methods, reason = "it changes only what is printed")]
 pub(super) fn annotate(summary: &CampaignSummary, has_json: bool) {
     let Some(facts) = summary.import.as_ref() else { return };
-    if std::env::var("GITHUB_ACTIONS").as_deref() != Ok("true") {
+    if !out::is_on_github() {
         return;
     }
 
@@ -171,9 +202,7 @@ pub(super) fn annotate(summary: &CampaignSummary, has_json: bool) {
         }
         seen.extend(advice);
 
-        for line in lines {
-            if has_json { complain!("{line}") } else { say!("{line}") }
-        }
+        lines.iter().for_each(|line| out::workflow_command(line, has_json));
     }
 }
 
@@ -190,7 +219,7 @@ fn annotation(what: &str, advice: Option<&FileAdvice>, workspace: Option<&Path>)
     let here =
         advice.map(|it| format!("\n{}: {}", if it.file.is_some() { "Here" } else { "To do" }, it.text));
     format!(
-        "::error {}title=Trial::{}",
+        "error {}title=Trial::{}",
         place.unwrap_or_default(),
         escaped(&format!("{what}{}", here.unwrap_or_default()))
     )
@@ -206,7 +235,7 @@ mod tests {
             FileAdvice { file: Some("a,b:c.yml".to_owned()), line: Some(3), text: "5%\n::stop".to_owned() };
         assert_eq!(
             annotation("Lost.", Some(&advice), None),
-            "::error file=a%2Cb%3Ac.yml,line=3,title=Trial::Lost.%0AHere: 5%25%0A::stop"
+            "error file=a%2Cb%3Ac.yml,line=3,title=Trial::Lost.%0AHere: 5%25%0A::stop"
         );
     }
 }

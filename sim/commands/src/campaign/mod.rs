@@ -59,6 +59,7 @@ pub fn campaign(args: &CampaignArgs) -> Result<Verdict> {
         None => (&args.results, (PODS.get().run)(args)?),
     };
     campaign.amend_tolerance(tolerance(args, results)?);
+    let description = files::save_description(&args.files, campaign.folder())?;
 
     // With --on, --jobs counts the cores of a pod.
     let jobs = results.effort.jobs.filter(|_| args.kubernetes.on.is_none());
@@ -86,6 +87,10 @@ pub fn campaign(args: &CampaignArgs) -> Result<Verdict> {
     drop(status);
 
     print(&campaign, results)?;
+    if let Some(path) = description.filter(|_| !results.json) {
+        say!("  clients       {}", path.display());
+        say!("                commit it at the top of the repository, and later campaigns need no command");
+    }
     Ok(campaign.summary().verdict)
 }
 

@@ -16,7 +16,8 @@ use crate::results::shrunk;
 pub fn print(campaign: &Campaign) {
     let summary = campaign.summary();
     say!("{}: {} {}", summary.scenario, summary.verdict.word(), summary.extent());
-    for defect in summary.defects() {
+    let (first, last) = summary.defects_in_order();
+    for defect in first {
         print_statement(&defect.what);
         files::print("change", &Vec::from_iter(defect.changes.iter().map(ToString::to_string)));
         say!("");
@@ -31,7 +32,10 @@ pub fn print(campaign: &Campaign) {
         }
     }
 
-    say!("");
+    if !summary.groups.is_empty() || summary.defects().is_empty() {
+        say!("");
+    }
+    files::print("also", &Vec::from_iter(last.iter().map(|it| it.in_one_line())));
     summary.missing().iter().for_each(|gap| shrunk::print_paragraph(NOT_TESTED, gap));
     print_totals(summary);
     let page = campaign.folder().join(PAGE);

@@ -147,7 +147,37 @@ fn visible(mut text: String) -> String {
     for character in hidden {
         text = text.replace(character, &format!("\\u{:04x}", u32::from(character)));
     }
-    text
+    if is_on_github() { without_workflow_commands(&text) } else { text }
+}
+
+/// Returns true in a job of GitHub Actions, whose runner obeys commands in both outputs.
+#[allow(clippy::disallowed_methods, reason = "it changes only what is printed")]
+pub fn is_on_github() -> bool {
+    static IS_ON_GITHUB: OnceLock<bool> = OnceLock::new();
+    *IS_ON_GITHUB.get_or_init(|| std::env::var("GITHUB_ACTIONS").as_deref() == Ok("true"))
+}
+
+/// Escapes the marks of those commands. A user's text may start a line after its own line break, or after one of ours.
+fn without_workflow_commands(text: &str) -> String {
+    let mut escaped = String::new();
+    for line in text.replace("##[", "##\\u005b").split_inclusive('\n') {
+        if line.trim_start().starts_with("::") {
+            escaped += &line.replacen(':', "\\u003a", 1);
+        } else {
+            escaped += line;
+        }
+    }
+    escaped
+}
+
+/// Prints one of Trial's own workflow commands, on stderr if stdout `has_json`.
+pub fn workflow_command(command: &str, has_json: bool) {
+    let line = format!("::{}\n", visible(masked(command)));
+    if has_json {
+        write(&mut std::io::stderr(), Line::Error, &line).ok();
+    } else {
+        write(&mut std::io::stdout(), Line::Out, &line).ok();
+    }
 }
 
 /// Hides the secrets in a message, which may quote any input.
@@ -191,5 +221,11 @@ mod tests {
     fn control_characters_become_visible() {
         assert_eq!(super::visible("é\x1b[2J\r\t\n".to_owned()), "é\\u001b[2J\\u000d\t\n");
         assert_eq!(super::visible("\u{7f}\u{9b}µ\u{a0}".to_owned()), "\\u007f\\u009bµ\u{a0}");
+    }
+
+    #[test]
+    fn no_line_is_a_workflow_command() {
+        let escaped = super::without_workflow_commands("a::b\n  ::error::x\nc ##[error]y");
+        assert_eq!(escaped, "a::b\n  \\u003a:error::x\nc ##\\u005berror]y");
     }
 }

@@ -20,6 +20,10 @@ pub struct Design {
     pub profiles: Vec<String>,
     /// The mistakes with which a part cannot start. The scenario has that part in a form that can.
     pub defects: Vec<Defect>,
+    /// A line for each client, with the sources of the settings that decide.
+    pub sources: Vec<String>,
+    /// The text of the file that describes the clients, if the tests have just run.
+    pub description: Option<String>,
     /// The number of brokers, if the files describe them.
     pub brokers: Option<usize>,
     /// The sources of the settings.
@@ -71,12 +75,14 @@ impl Design {
         }
         // The scenario has these parts in a form that starts, so its pass must not stand for the files.
         not_obeyed.extend(
-            defects.iter().map(|it| format!("a part that cannot start ({})", it.what.trim_end_matches('.'))),
+            defects.iter().filter(|it| !it.comes_last).map(|it| format!("a part that cannot start ({})", it.what.trim_end_matches('.'))),
         );
         Design {
             made_up: cluster.made_up.clone(),
             unknown: cluster.notes.unknown().to_vec(),
             profiles: clients.profiles,
+            sources: clients.sources,
+            description: clients.description,
             defects,
             brokers: (!cluster.is_assumed).then_some(layout.brokers.len()),
             origins,
@@ -94,5 +100,6 @@ fn oversized(cluster: &Description, layout: &Layout, origins: &Origins) -> Optio
             "Kafka refuses to create {names}: a replication factor of {most} needs more than {brokers}."
         ),
         changes: Vec::from_iter(origins.servers.resize("nodes", &most.to_string())),
+        comes_last: false,
     })
 }

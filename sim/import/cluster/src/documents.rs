@@ -1,13 +1,17 @@
 //! Parses YAML, JSON and properties, with errors that name the file and the line.
 
+use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use saphyr_parser::Parser;
 use trial_import_inputs::files::{extension, shown};
 use trial_scenarios::server_properties::{self, Configs};
-use trial_text::yaml::Yaml;
+use trial_text::yaml::{Yaml, YamlValue};
 
 use crate::ImportError;
+
+/// The most that the aliases of one file may add to its size.
+const ALIASED_MIB_MAX: usize = 1;
 
 /// A YAML value and its file.
 #[derive(Clone)]
@@ -34,6 +38,7 @@ pub(crate) fn documents(path: &Path, text: &str) -> Result<Vec<Document>, Import
     } else {
         ""
     };
+    let text = &*if is_json(path, text) { with_whole_characters(text) } else { text.into() };
     let all = Yaml::documents(text).or_else(|error| Yaml::documents(&indented(text)).map_err(|_| error));
     let all = all.map_err(|error| {
         // Only a mistake in the syntax has a column.
@@ -43,7 +48,47 @@ pub(crate) fn documents(path: &Path, text: &str) -> Result<Vec<Document>, Import
         let as_yaml = ImportError::new(format!("{}:{}{column}", shown(path), error.line), error.what + hint);
         invalid_json(path, text).filter(|_| is_json(path, text)).unwrap_or(as_yaml)
     })?;
+
+    // Aliases share their content, but each reader walks it again.
+    let mut room = text.len() + (ALIASED_MIB_MAX << 20);
+    if let Some(large) = all.iter().find(|it| !fits(it, &mut room)) {
+        let what = format!("its aliases add more than {ALIASED_MIB_MAX} MiB; write out the values that count");
+        return Err(ImportError::new(format!("{}:{}", shown(path), large.line), what));
+    }
     Ok(all.into_iter().map(|yaml| Document { path: path.to_owned(), yaml }).collect())
+}
+
+/// Takes the size of a value from `room`, and returns false once that is used up.
+fn fits(yaml: &Yaml, room: &mut usize) -> bool {
+    let own = match &yaml.content {
+        YamlValue::Scalar { text, .. } => text.len(),
+        _ => yaml.fields().map(|(name, _)| name.len()).sum(),
+    };
+    let Some(left) = room.checked_sub(own + 1) else { return false };
+    *room = left;
+
+    match &yaml.content {
+        YamlValue::List(items) => items.iter().all(|it| fits(it, room)),
+        _ => yaml.fields().all(|(_, it)| fits(it, room)),
+    }
+}
+
+/// Joins the two escapes with which JSON writes an emoji. YAML takes neither half.
+fn with_whole_characters(json: &str) -> Cow<'_, str> {
+    if !json.contains("\\ud") && !json.contains("\\uD") {
+        return json.into();
+    }
+
+    let mut whole = String::new();
+    let mut rest = json;
+    while let Some(at) = rest.find('\\') {
+        whole += &rest[..at];
+        let pair = rest.get(at..at + 12).and_then(|it| serde_json::from_str::<char>(&format!("\"{it}\"")).ok());
+        let length = if pair.is_some() { 12 } else { rest[at..].chars().take(2).map(char::len_utf8).sum() };
+        whole += &pair.map_or_else(|| rest[at..at + length].to_owned(), String::from);
+        rest = &rest[at + length..];
+    }
+    (whole + rest).into()
 }
 
 /// Indents the lines within brackets or quotes that stand too far left for YAML. Compose and Kubernetes accept them.

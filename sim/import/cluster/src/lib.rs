@@ -80,9 +80,10 @@ use layout::Layout;
 use notes::Gap;
 use sources::Sources;
 
+pub use clients::observed;
 pub use compose::{OVERRIDE_MARK, ReplacedService, Replacement, ServiceRole};
 pub use design::Design;
-pub use options::{ContainerOptions, FailingPart, ImportOptions, PARTITIONS_DEFAULT, ServeOptions};
+pub use options::{ContainerOptions, FailingPart, ImportOptions, PARTITIONS_DEFAULT, Question, ServeOptions};
 pub use origins::{Advice, Defect, Origins, Place};
 pub use test_broker::{StandIn, TestBroker};
 pub use trial_import_inputs::{FileAccount, ImportError};
@@ -131,10 +132,23 @@ pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported
         ));
     }
 
-    let mut files = clients.accounts();
-    let mut sources = Sources::gather(paths, options, clients)?;
-    files.append(&mut sources.accounts);
-    Ok(Imported { files, ..from_sources(sources, options)? })
+    let with = |clients: Clients, options: &ImportOptions| {
+        let mut files = clients.accounts();
+        let mut sources = Sources::gather(paths, options, clients)?;
+        files.append(&mut sources.accounts);
+        Ok(Imported { files, ..from_sources(sources, options)? })
+    };
+    let imported = with(clients.clone(), options)?;
+
+    // One broker would fail every run, and so hide the clients' mistakes.
+    let must_survive = options.question.is_some_and(Question::forbids_loss) && options.failing_brokers != Some(0);
+    let Some(defect) = imported.design.origins.lone_broker().filter(|_| must_survive && !clients.is_empty()) else {
+        return Ok(imported);
+    };
+    let mut clients = clients;
+    clients.leave_out_servers();
+    clients.defects.push(defect);
+    with(clients, &ImportOptions { clients_only: true, profiles: Vec::new(), env_files: Vec::new(), ..options.clone() })
 }
 
 /// Imports the texts of files, by their names. A compose file finds its `.env` and mounted files among them.

@@ -4,7 +4,10 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use trial_node::Promise;
 use trial_sorted::SortedMap;
+
+use crate::observed::Observed;
 
 /// The default limit on partitions, which keeps a run within seconds.
 pub const PARTITIONS_DEFAULT: u32 = 2_000;
@@ -43,12 +46,31 @@ pub struct ImportOptions {
     pub clients_only: bool,
     /// The brokers that may fail at once, which an assumed cluster must have room for. One if `None`.
     pub failing_brokers: Option<u32>,
+    /// Set for a campaign.
+    pub question: Option<Question>,
+    /// The application's clients, if its tests have just run.
+    pub observed: Option<Vec<Observed>>,
     /// The shell's variables, for `${NAME}` in compose files and for Terraform's `TF_VAR_name`.
     pub variables: SortedMap<String, String>,
     /// The files that replace a Compose project's `.env`. Defaults to `COMPOSE_ENV_FILES`.
     pub env_files: Vec<PathBuf>,
     /// The folder in which `docker compose` would run, if the user named one in place of its files.
     pub working_folder: Option<PathBuf>,
+}
+
+/// What a campaign asks of a repository.
+#[derive(Clone, Copy, Debug)]
+pub struct Question {
+    /// The guarantee, if there is one.
+    pub promise: Option<Promise>,
+    /// True if the user gives the consumers an `auto.offset.reset`.
+    pub chooses_reset: bool,
+}
+
+impl Question {
+    pub(crate) fn forbids_loss(self) -> bool {
+        matches!(self.promise, Some(Promise::AtLeastOnce | Promise::ExactlyOnce))
+    }
 }
 
 impl ImportOptions {

@@ -23,6 +23,8 @@ use crate::obstacle::Obstacle;
 use crate::plan::is_of_one_try;
 use crate::{App, TestPlan};
 
+/// The variables in which a user's command gets the brokers' address.
+pub const BOOTSTRAP_VARIABLES: [&str; 2] = ["KAFKA_BOOTSTRAP_SERVERS", "SPRING_KAFKA_BOOTSTRAP_SERVERS"];
 pub(super) const COMMAND_TIME_MAX: Duration = Duration::from_secs(120);
 /// A try is over before the optimizing compiler pays off, and the counters would leave a file after each kill.
 const JVM_OPTIONS: &str = "-XX:TieredStopAtLevel=1 -XX:-UsePerfData";
@@ -182,8 +184,7 @@ impl Surroundings<'_> {
     }
 
     fn common_env(&self) -> Vec<(OsString, OsString)> {
-        let names = ["KAFKA_BOOTSTRAP_SERVERS", "SPRING_KAFKA_BOOTSTRAP_SERVERS"];
-        let mut env = Vec::from(names.map(|name| (name.into(), (&self.access.bootstrap).into())));
+        let mut env = Vec::from(BOOTSTRAP_VARIABLES.map(|name| (name.into(), (&self.access.bootstrap).into())));
         env.push(("TRIAL_DIR".into(), self.dir.into()));
         env.push(("TRIAL_TRY".into(), self.name.into()));
         for (outside, address) in self.plan.outside.iter().zip(self.addresses()) {
@@ -199,7 +200,7 @@ impl Surroundings<'_> {
 }
 
 /// Fills in `{bootstrap}` in all its forms. The list is valid in JSON, TOML and YAML.
-fn with_brokers(text: &str, bootstrap: &str) -> String {
+pub fn with_brokers(text: &str, bootstrap: &str) -> String {
     let brokers = Vec::from_iter(bootstrap.split(','));
     let (host, port) = brokers[0].rsplit_once(':').unwrap_or_default();
 

@@ -5,7 +5,7 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::OffsetFetchRequest;
 use trial_wire::{RequestKind, TopicName};
 
-use super::names::TopicNames;
+use crate::names::TopicNames;
 use super::story::Worker;
 
 /// All clients of a cluster.

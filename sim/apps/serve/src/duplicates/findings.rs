@@ -19,6 +19,8 @@ pub(super) enum Finding {
 pub(super) struct Answers {
     strictness: Strictness,
     told: SortedSet<String>,
+    /// The duplicates that were told, each in one line.
+    pub duplicates: Vec<String>,
 }
 
 impl Finding {
@@ -47,7 +49,7 @@ impl Finding {
 
 impl Answers {
     pub fn new(strictness: Strictness) -> Answers {
-        Answers { strictness, told: SortedSet::new() }
+        Answers { strictness, told: SortedSet::new(), duplicates: Vec::new() }
     }
 
     pub fn send(&mut self, findings: Vec<Finding>, reply: Reply) {
@@ -57,6 +59,7 @@ impl Answers {
             match finding {
                 Finding::Duplicate { test, what, cure } => {
                     has_duplicate = true;
+                    self.duplicates.push(format!("{test}: {what} {cure}"));
                     lines.push(format!("{test}: {what}"));
                     let indent = Some(test.chars().count()).filter(|width| *width <= 30).unwrap_or(0) + 2;
                     lines.push(format!("{:indent$}{cure}", ""));

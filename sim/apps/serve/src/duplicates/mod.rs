@@ -23,7 +23,6 @@
 mod clients;
 mod ending;
 mod findings;
-mod names;
 mod redelivery;
 mod resends;
 mod rewind;

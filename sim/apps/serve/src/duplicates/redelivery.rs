@@ -33,6 +33,8 @@ pub(super) struct Redelivery {
     last_event: Option<Time>,
     repeats: Vec<Repeat>,
     note: Option<Finding>,
+    /// True if a transaction has written meanwhile.
+    pub has_transaction: bool,
 }
 
 /// A redelivery without repeats, whose consumer may still write them during a later test.
@@ -52,7 +54,7 @@ struct Repeat {
 impl Redelivery {
     pub fn new(worker: Worker, fetches_ahead: bool, began: Time) -> Redelivery {
         let slack = if fetches_ahead { SLACK_AHEAD } else { SLACK };
-        Redelivery { worker, slack, began, last_event: None, repeats: Vec::new(), note: None }
+        Redelivery { worker, slack, began, last_event: None, repeats: Vec::new(), note: None, has_transaction: false }
     }
 
     pub fn delivered(&mut self, now: Time) {
@@ -147,7 +149,7 @@ impl Redelivery {
         Some(Finding::Duplicate {
             test: test.to_owned(),
             what: format!("{delivered} to {group} again, and it {wrote}{more}."),
-            cure: "Deduplicate by key, or use a transaction.",
+            cure: if self.has_transaction { "Commit the offsets in its transaction." } else { "Deduplicate by key, or use a transaction." },
         })
     }
 }

@@ -10,7 +10,7 @@ use trial_sorted::SortedMap;
 use trial_text::format::counted;
 use trial_wire::{Batch, Record, RequestKind, ResponseKind, StrBytes};
 
-use super::names::TopicNames;
+use crate::names::TopicNames;
 use super::{is_same, records_of};
 
 /// The most batches in doubt. The oldest gives way, since a retry comes soon or never.

@@ -8,7 +8,7 @@ use trial_wire::{Batch, Batches, RequestKind, ResponseKind};
 use super::clients::Clients;
 use super::ending::Ending;
 use super::findings::{Answers, Finding};
-use super::names::TopicNames;
+use crate::names::TopicNames;
 use super::redelivery::{Overdue, Redelivery};
 use super::rewind::Rewinds;
 use super::story::Story;
@@ -90,6 +90,11 @@ impl TestWatch {
         (self.tests > 0).then(|| {
             format!("In {tests}, Trial gave a consumer its input again {inputs}, and lost {responses}.")
         })
+    }
+
+    /// Returns the duplicates that it has found since the last call.
+    pub fn take_duplicates(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.answers.duplicates)
     }
 
     /// Returns the time at which [`TestWatch::look`] is due, even if no client does anything.
@@ -178,6 +183,10 @@ impl TestWatch {
         if !clients.has_delivered {
             let topics = produce.topic_data.iter().map(|it| self.names.topic(&it.name, it.topic_id));
             clients.connection_mut(sender.conn).unprompted.extend(topics);
+        }
+
+        if let Some(redelivery) = redelivery {
+            redelivery.has_transaction |= produce.transactional_id.as_ref().is_some_and(|id| !id.is_empty());
         }
 
         let mut is_repeat = |write: &_, producer_id| {

@@ -10,7 +10,7 @@ use trial_wire::messages::produce_response::PartitionProduceResponse;
 use trial_wire::messages::{EndTxnRequest, ProduceRequest, ProduceResponse};
 use trial_wire::{Batch, BatchBuilder, ErrorCode, Header, Record, refusal};
 
-use super::names::TopicNames;
+use crate::names::TopicNames;
 use super::story::{Story, Write};
 use super::{is_same, records_of};
 

@@ -4,27 +4,44 @@ use trial_client::properties::{ClientKind, Translation, advice_if_unknown, unobe
 use trial_sorted::SortedMap;
 use trial_text::folded;
 
-use super::code::Scope;
-use super::settings::Setting;
-use super::{Clients, Given};
+use super::libraries::Library;
+use super::settings::{Setting, UNKNOWN};
+use super::{Clients, Given, role};
 use crate::notes::Gap;
 use crate::{Advice, Place};
 
+pub(super) const ACKS: &str = "acks";
+pub(super) const AUTO_COMMIT: &str = "enable.auto.commit";
+pub(super) const ISOLATION: &str = "isolation.level";
+pub(super) const RESET: &str = "auto.offset.reset";
 pub(crate) const STORE: &str = "enable.auto.offset.store";
 pub(super) const AT_RUN_TIME: &str = "gets its value at run time (write the value there, or in .env)";
 const KAFKA: &str = "Kafka's";
 pub(super) const IDEMPOTENCE: &str = "enable.idempotence";
 pub(super) const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
-pub(super) const KAFKA_2: &str = "Kafka 2's";
 
 /// The settings that decide what is delivered, each with the value that stands in if the user's is unknown.
 const SAFE: [(ClientKind, &str, &str); 6] = [
-    (ClientKind::Producer, "acks", "all"),
+    (ClientKind::Producer, ACKS, "all"),
     (ClientKind::Producer, IDEMPOTENCE, "true"),
-    (ClientKind::Consumer, "enable.auto.commit", "false"),
-    (ClientKind::Consumer, "auto.offset.reset", "earliest"),
-    (ClientKind::Consumer, "isolation.level", "read_committed"),
+    (ClientKind::Consumer, RESET, "earliest"),
+    (ClientKind::Consumer, AUTO_COMMIT, "false"),
     (ClientKind::Consumer, STORE, "false"),
+    (ClientKind::Consumer, ISOLATION, "read_committed"),
+];
+/// Their defaults in Java's client, unless [`Client::new`] sets them.
+const DEFAULTS: [(&str, &str); 4] =
+    [(ACKS, "all"), (IDEMPOTENCE, "true"), (AUTO_COMMIT, "true"), (ISOLATION, "read_uncommitted")];
+/// Their values, each with the words that libraries have for it, as [`folded`] gives them.
+const WORDS: [(&str, &str, &str); 8] = [
+    (ACKS, "0", "0 none noresponse requirenone"),
+    (ACKS, "1", "1 leader waitforlocal requireone"),
+    (ACKS, "all", "all waitforall requireall"),
+    (RESET, "earliest", "earliest smallest beginning"),
+    (RESET, "latest", "latest largest"),
+    (RESET, "none", "none"),
+    (ISOLATION, "read_committed", "readcommitted"),
+    (ISOLATION, "read_uncommitted", "readuncommitted"),
 ];
 /// The other settings that can decide it. Their defaults stand in.
 const DECIDING: &str = "retries message.send.max.retries max.in.flight.requests.per.connection delivery.timeout.ms \
@@ -57,15 +74,6 @@ pub(crate) enum Spelling {
     DotNet,
 }
 
-/// The library of a client, as far as they differ in the settings that they refuse.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Library {
-    /// Java's, before 4.0 or in an unknown version.
-    Java,
-    Java4,
-    Librdkafka,
-}
-
 /// The source of a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Origin {
@@ -74,6 +82,15 @@ pub(crate) enum Origin {
     Default(&'static str),
     /// Trial's stand-in for a value that this setting gets at run time.
     Unknown(Setting),
+    /// Trial's stand-in for a value that only a run of the code could show.
+    Unseen,
+    /// The client was seen to run with it.
+    Seen {
+        /// The dump, if that is in production's log.
+        log: Option<Place>,
+        /// False for a default.
+        is_given: bool,
+    },
 }
 
 /// A value that is in force.
@@ -103,6 +120,7 @@ pub(crate) struct Client {
     pub group: Option<String>,
     pub offsets: Offsets,
     pub count: u32,
+    /// True for a producer with transactions, and for a consumer whose offsets are committed in one.
     pub is_transactional: bool,
     /// A consumer and a producer of one owner with the same link are the two ends of one function.
     pub link: Option<String>,
@@ -112,8 +130,16 @@ pub(crate) struct Client {
     pub home: Place,
     pub spelling: Spelling,
     pub library: Library,
-    /// True if its settings come from several clients or branches, and so need not fit together.
-    pub is_blend: bool,
+    /// True if its settings are not all from one exact source, and so need not fit together.
+    pub is_partial: bool,
+    /// The constructor that builds it or its factory, unless a framework does.
+    pub built_at: Option<Place>,
+    /// The listener that it serves.
+    pub listens_at: Option<Place>,
+    /// The code that decides its settings, if Trial cannot read them.
+    pub unseen_at: Option<Place>,
+    /// All values that such code states.
+    pub stated: Vec<(String, InForce)>,
 }
 
 impl Client {
@@ -132,7 +158,11 @@ impl Client {
             home,
             spelling,
             library: Library::Java,
-            is_blend: false,
+            is_partial: false,
+            built_at: None,
+            listens_at: None,
+            unseen_at: None,
+            stated: Vec::new(),
         };
         // A scenario without a promise has a kinder default.
         client.default_to(KAFKA, &[], &[("auto.offset.reset", "latest")]);
@@ -147,19 +177,6 @@ impl Client {
         }
     }
 
-    /// Takes the defaults and the rules of Java's clients in this major version of Kafka.
-    pub fn default_to_kafka(&mut self, major: Option<u32>) {
-        match major {
-            Some(0..=2) => self.default_to(
-                KAFKA_2,
-                &[("acks", "1"), (IDEMPOTENCE, "false")],
-                &[("session.timeout.ms", "10000")],
-            ),
-            Some(4..) => self.library = Library::Java4,
-            _ => {}
-        }
-    }
-
     /// Returns false for a consumer that no guarantee is checked for.
     pub fn is_judged(&self) -> bool {
         self.offsets != Offsets::Anonymous
@@ -167,6 +184,20 @@ impl Client {
 
     pub fn value(&self, name: &str) -> Option<&str> {
         self.config.get(name).map(|it| it.value.as_str())
+    }
+
+    /// Returns the value in force of a setting that decides, in one spelling.
+    pub(super) fn effective(&self, name: &str) -> Option<&str> {
+        let default = DEFAULTS.iter().find(|(own, _)| *own == name).map(|(_, value)| *value);
+        self.value(name).map(|value| plain_value(name, value).unwrap_or(value)).or(default)
+    }
+
+    /// Returns true if a run could not tell the two apart.
+    pub(super) fn is_like(&self, other: &Client) -> bool {
+        let values = |it: &Client| Vec::from_iter(it.config.iter().map(|(name, it)| (name.clone(), it.value.clone())));
+        (&self.owner, self.kind, &self.topics, &self.group, &self.link) == (&other.owner, other.kind, &other.topics, &other.group, &other.link)
+            && (self.offsets, self.is_transactional) == (other.offsets, other.is_transactional)
+            && values(self) == values(other)
     }
 
     /// Applies settings, of which later ones win. `clients` gets the notes.
@@ -196,7 +227,7 @@ impl Client {
     pub(super) fn apply_as_written(&mut self, mut given: Vec<Given>, clients: &mut Clients) {
         given.retain(|Given { name, setting }| {
             let Some((meant, _)) = self.translated(name, &setting.value) else { return true };
-            let is_obeyed = folded(&meant) == folded(name) && !name.contains('-');
+            let is_obeyed = meant == *name;
             if !is_obeyed {
                 let Setting { key, place, .. } = setting;
                 clients
@@ -209,49 +240,34 @@ impl Client {
         self.apply(given, clients);
     }
 
-    /// Applies the settings of a file of code. Trial cannot tell which line runs, so of two values the less safe wins.
-    pub(super) fn apply_code(&mut self, scope: Scope<'_>, clients: &mut Clients) {
-        let mut given = scope.settings(self.kind);
-        let meant = Vec::from_iter(given.iter().map(|it| self.translated(&it.name, &it.setting.value)));
+    /// Gives it safe values, since the code at `place` decides its own. Only the values that are `given` there count, and
+    /// of two the less safe, since Trial cannot tell which line runs.
+    pub(super) fn leave_open(&mut self, place: &Place, given: Vec<Given>) {
+        for name in safety_names(self.kind).filter(|name| *name != STORE || self.library.is_librdkafka()).collect::<Vec<_>>() {
+            self.make_unseen(name);
+        }
 
-        let mut last = Vec::new();
-        for (index, (name, value)) in meant.iter().enumerate().filter_map(|(at, it)| Some((at, it.as_ref()?)))
-        {
-            let risks =
-                Vec::from_iter(meant.iter().flatten().filter(|it| it.0 == *name).map(|it| risk(name, &it.1)));
-            if risks.iter().max() == Some(&risk(name, value)) && risks.iter().min() != risks.iter().max() {
-                let file = &scope.source.file;
-                clients
-                    .assume(Gap::Harmless, format!("{name}={value}, the least safe of the values in {file}"));
-                last.push(given[index].clone());
-                self.is_blend = true;
+        let mut config = std::mem::take(&mut self.config);
+        for one in given {
+            let is_followed = one.setting.value != UNKNOWN;
+            self.apply([one], &mut Clients::default());
+            for (name, mut it) in std::mem::take(&mut self.config).into_iter().filter(|_| is_followed) {
+                it.value = plain_value(&name, &it.value).map_or(it.value.clone(), str::to_owned);
+                if config.get(&name).is_none_or(|known| known.origin == Origin::Unseen || risk(&name, &known.value) <= risk(&name, &it.value)) {
+                    config.insert(name.clone(), it.clone());
+                }
+                self.stated.push((name, it));
             }
         }
 
-        given.append(&mut last);
-        self.apply(given, clients);
+        self.config = config;
+        self.unseen_at = Some(place.clone());
+        self.is_partial = true;
     }
 
-    /// Notes a safe setting that some of the `count` clients in a file of code may lack. Call it before the code is applied.
-    pub(super) fn doubt_shared_code(&self, scope: Scope<'_>, count: usize, clients: &mut Clients) {
-        let given = scope.settings(self.kind);
-        let times = |name: &str| {
-            given.iter().filter(|it| folded(it.name.trim_end_matches("_CONFIG")) == folded(name)).count()
-        };
-        // Each map of settings has an address, or else a group.
-        let maps = count.min(times("bootstrap.servers").max(times("group.id")));
-
-        for (_, name, _) in SAFE {
-            let default_of =
-                if name == "enable.auto.commit" && self.config.contains_key(STORE) { STORE } else { name };
-            let is_needed = self.value(default_of).is_some_and(|it| risk(default_of, it).is_some());
-            if is_needed && (1..maps).contains(&times(name)) {
-                let file = &scope.source.file;
-                clients.assume(
-                    Gap::Setting,
-                    format!("that all clients in {file} have the {name} that only some set (set it in each)"),
-                );
-            }
+    pub(super) fn make_unseen(&mut self, name: &str) {
+        if let Some((.., safe)) = SAFE.iter().find(|(_, own, _)| *own == name) {
+            self.config.insert(name.to_owned(), InForce { value: (*safe).to_owned(), origin: Origin::Unseen });
         }
     }
 
@@ -280,11 +296,6 @@ impl Client {
             .any(|(name, it)| matches!(it.origin, Origin::Set(_)) && risk(name, &it.value).is_some())
     }
 
-    /// Ranks clients of one kind by the harm that their settings can do.
-    pub(super) fn risk(&self) -> Option<usize> {
-        self.config.iter().filter_map(|(name, it)| risk(name, &it.value)).max()
-    }
-
     pub(super) fn join(&mut self, group: &Setting) {
         let is_random = ["random", "uuid"].iter().any(|word| group.value.to_lowercase().contains(word));
         self.offsets = if is_random && !group.is_known() { Offsets::Anonymous } else { Offsets::Committed };
@@ -298,7 +309,7 @@ impl Client {
             .filter(|(_, name, _)| *name != STORE || self.config.contains_key(STORE))
             .collect::<Vec<_>>()
         {
-            let setting = Setting { key: (*name).to_owned(), value: "${?}".to_owned(), place: place.clone() };
+            let setting = Setting { key: (*name).to_owned(), value: UNKNOWN.to_owned(), place: place.clone() };
             self.stand_in(&folded(name), setting);
         }
     }
@@ -348,8 +359,11 @@ impl Client {
     /// Settles the settings that depend on each other, and notes the values that Trial has made up.
     pub(super) fn finish(&mut self, clients: &mut Clients) {
         if self.kind == ClientKind::Producer {
+            self.settle_transaction_timeout(clients);
             self.settle_idempotence(clients);
             self.settle_timeouts(clients);
+        } else {
+            self.settle_poll_interval(clients);
         }
         // No later start reads its commits, so none can come too early.
         if self.offsets == Offsets::Anonymous {
@@ -366,6 +380,11 @@ impl Client {
             }
         }
 
+        for (_, InForce { origin, .. }) in &self.stated {
+            if let Origin::Set(setting) = origin {
+                clients.understood.insert(setting.place.clone());
+            }
+        }
         let mut unknown: SortedMap<&Place, Vec<String>> = SortedMap::new();
         for (name, InForce { value, origin }) in self.config.iter().filter(|_| self.is_judged()) {
             if let Origin::Unknown(setting) = origin {
@@ -377,11 +396,40 @@ impl Client {
         }
     }
 
+    /// Returns the line by which a reader knows it.
+    pub(super) fn place(&self) -> &Place {
+        self.listens_at.as_ref().or(self.built_at.as_ref()).unwrap_or(&self.home)
+    }
+
+    /// Gives the values that decide in one line, each with its source.
+    pub(super) fn sources(&self) -> String {
+        let mut values = Vec::new();
+        for name in safety_names(self.kind) {
+            let source = match self.config.get(name).map(|it| &it.origin) {
+                Some(Origin::Set(setting)) => setting.place.to_string(),
+                Some(Origin::Default(whose)) => format!("{whose} default"),
+                Some(Origin::Unknown(_) | Origin::Unseen) => "assumed".to_owned(),
+                Some(Origin::Seen { log, .. }) => log.as_ref().map_or("observed".to_owned(), Place::to_string),
+                None => "default".to_owned(),
+            };
+            let is_idle = match name {
+                STORE => self.value(AUTO_COMMIT) == Some("false"),
+                AUTO_COMMIT => !self.config.contains_key(name) && !self.library.may_be(Library::Java),
+                _ => false,
+            };
+            values.extend(self.effective(name).filter(|_| !is_idle).map(|value| format!("{name}={value} ({source})")));
+        }
+        format!("{} {}: {}", role(self.kind), self.place(), values.join(", "))
+    }
+
     /// Says where the value of a setting comes from.
     pub fn locate(&self, name: &str) -> Advice {
         match self.config.get(name) {
             Some(InForce { origin: Origin::Set(it), value }) => {
                 Advice::at(&it.place, format!("{} is {value}", it.key))
+            }
+            Some(InForce { origin: Origin::Seen { log, is_given: true }, value }) => {
+                Advice::at(log.as_ref().unwrap_or(self.place()), format!("the client ran with {name}={value}"))
             }
             _ => Advice::at(&self.home, format!("{name} is not set, so {}", self.default_of(name))),
         }
@@ -390,11 +438,20 @@ impl Client {
     /// Says how to give a setting this value.
     pub fn change(&self, name: &str, value: &str) -> Advice {
         match self.config.get(name) {
-            // SmallRye's commits before processing come from Kafka's auto commit.
+            // Such a client's commits before processing come from its auto commit.
+            Some(_) if name == STORE && !self.library.is_librdkafka() => self.change(AUTO_COMMIT, "false"),
+            Some(InForce { origin: Origin::Seen { log: Some(log), .. }, value: seen }) => {
+                let text = format!("production runs with {name}={seen}; give that client {name}={value}{}", consequence(name, value));
+                Advice::at(log, text)
+            }
+            Some(InForce { origin: Origin::Seen { is_given: true, .. }, value: seen }) if self.safe_code(name, value).is_none() => {
+                let text = format!("change {name} from {seen} to {value} in the code or library that gives it to this client");
+                Advice::at(self.built_at.as_ref().unwrap_or(self.place()), text + consequence(name, value))
+            }
             Some(InForce { origin: Origin::Set(it), .. })
-                if name == STORE && folded(&it.key).ends_with("autocommit") =>
+                if let Some(code) = self.safe_code(name, value).filter(|_| it.place.file.ends_with(".go")) =>
             {
-                Advice::change(it, "false")
+                Advice::at(&it.place, format!("write {code}"))
             }
             Some(InForce { origin: Origin::Set(it) | Origin::Unknown(it), .. }) => {
                 let advice = Advice::change(it, value);
@@ -415,11 +472,20 @@ impl Client {
             Some(InForce { origin: Origin::Default(whose), value }) => {
                 format!("{whose} default {value} applies")
             }
+            Some(InForce { origin: Origin::Seen { .. }, value }) => format!("it runs with {name}={value}"),
             _ => "the client's default applies".to_owned(),
         }
     }
 
+    fn safe_code(&self, name: &str, value: &str) -> Option<&'static str> {
+        self.library.safe_code(name).filter(|_| risk(name, value).is_none())
+    }
+
     fn spelled(&self, name: &str, value: &str) -> String {
+        if let Some(code) = self.safe_code(name, value) {
+            return code.to_owned();
+        }
+
         let key = match &self.spelling {
             Spelling::SpringBoot => super::spring::key(self.kind, name),
             Spelling::Prefixed(prefix) => format!("{prefix}{name}"),
@@ -453,7 +519,27 @@ pub(super) fn is_deciding(name: &str) -> bool {
     SAFE.iter().any(|(_, known, _)| folded(known) == folded(name.trim_end_matches("_CONFIG")))
 }
 
-fn risk(name: &str, value: &str) -> Option<usize> {
+/// Returns true for one of those settings, under Java's name.
+pub(super) fn is_safety(name: &str) -> bool {
+    SAFE.iter().any(|(_, known, _)| *known == name)
+}
+
+pub(super) fn safety_names(kind: ClientKind) -> impl Iterator<Item = &'static str> {
+    SAFE.iter().filter(move |(own, ..)| *own == kind).map(|(_, name, _)| *name)
+}
+
+/// Returns the value that a word stands for, if the setting is one of those and has such a value.
+pub(super) fn plain_value(name: &str, word: &str) -> Option<&'static str> {
+    let word = if word == "-1" { "all".to_owned() } else { folded(word) };
+    if [IDEMPOTENCE, AUTO_COMMIT, STORE].contains(&name) {
+        return ["true", "false"].into_iter().find(|it| *it == word);
+    }
+    let known = WORDS.iter().find(|(own, _, words)| *own == name && words.split(' ').any(|it| it == word));
+    known.map(|(_, value, _)| *value)
+}
+
+/// Ranks a value by the harm that it can do. A safe one has no rank.
+pub(super) fn risk(name: &str, value: &str) -> Option<usize> {
     RISKY.iter().position(|it| *it == (name, value))
 }
 

@@ -1,12 +1,9 @@
-//! Finds what an application's source code says about Kafka: its topics, and the settings that it makes itself.
+//! Finds what an application's source code says about Kafka: its topics, and the values that it gives settings.
 //!
-//! Settings files seldom name a topic, and a setting in the code overrides them, so a verdict from the files alone could
-//! blame a default that does not apply. Values are followed through constants, `@Value` and the settings. Whatever only
-//! a run could tell stays unknown.
+//! Values are followed through constants, `@Value` and the settings. Whatever only a run could tell stays unknown.
 //!
-//! If one file gives a setting two values, the less safe one counts. Topics are created by `NewTopic` and
-//! `TopicBuilder`, as they are by Cloud Stream's binder, scripts and the cluster's files. Any other topic gets the
-//! brokers' defaults.
+//! Topics are created by `NewTopic` and `TopicBuilder`, as they are by Cloud Stream's binder, scripts and the cluster's
+//! files. Any other topic gets the brokers' defaults.
 
 use std::path::Path;
 
@@ -14,15 +11,16 @@ use trial_client::properties::{ClientKind, advice_if_unknown};
 use trial_import_inputs::files::{extension, shown};
 use trial_text::folded;
 
-use super::settings::{Setting, Settings};
+use super::client::{plain_value, safety_names};
+use super::settings::{Setting, Settings, UNKNOWN};
 use super::tokens::{self, Call, Kind, Token, bracketed, expression};
 use super::{DeclaredTopic, Given};
 use crate::Place;
 
 /// The most names that are followed for one value.
 const STEPS_MAX: u32 = 200;
-/// Stands for a value that cannot be followed.
-const UNKNOWN: &str = "${?}";
+/// The deepest nesting of brackets. Each level is searched again for its end.
+const DEPTH_MAX: usize = 200;
 /// The parts of the names that give another value at each start.
 const RANDOM: [&str; 8] =
     ["random", "uuid", "newguid", "currenttimemillis", "nanotime", "time.time", "time.now", "date.now"];
@@ -39,7 +37,7 @@ const OF_DOTNET: &str = "Acks AutoOffsetReset BootstrapServers EnableAutoCommit 
 #[derive(Debug)]
 pub(super) struct Source {
     pub file: String,
-    pub language: String,
+    language: String,
     pub tokens: Vec<Token>,
     definitions: Vec<Definition>,
 }
@@ -53,22 +51,35 @@ struct Definition {
 }
 
 impl Source {
-    pub fn new(path: &Path, text: &str) -> Source {
+    /// Fails with the reason if the file is past a limit.
+    pub fn new(path: &Path, text: &str) -> Result<Source, String> {
         let language = extension(path);
         let tokens = tokens::split(text, if matches!(&*language, "py" | "rb") { "#" } else { "//" });
+        let mut depth: usize = 0;
+        for token in &tokens {
+            depth = (depth + usize::from(token.is("([{"))).saturating_sub(token.is(")]}").into());
+            if depth > DEPTH_MAX {
+                return Err(format!("its line {} nests brackets more than {DEPTH_MAX} deep", token.line));
+            }
+        }
+
         let definitions = (0..tokens.len()).filter_map(|index| Definition::at(&tokens[index..])).collect();
-        Source { file: shown(path), language, tokens, definitions }
+        Ok(Source { file: shown(path), language, tokens, definitions })
     }
 
-    /// Returns the place of the first word or string that has one of these parts.
-    pub fn mention(&self, parts: &[&str]) -> Option<Place> {
-        let token = self.tokens.iter().find(|token| parts.iter().any(|part| token.text.contains(part)))?;
-        Some(self.place(token))
+    /// Returns true if its ending is among the space-separated `languages`.
+    pub fn is_in(&self, languages: &str) -> bool {
+        is_among(languages, &self.language)
     }
 
-    /// Returns the expression that the file first gives a name.
-    pub fn value_of(&self, name: &str) -> Option<&[Token]> {
-        self.definitions.iter().find(|it| it.name == name).map(|it| &it.value[..])
+    /// Returns the first word or string that has one of the space-separated `parts`.
+    pub fn token_with(&self, parts: &str) -> Option<&Token> {
+        let parts = Vec::from_iter(parts.split_whitespace());
+        self.tokens.iter().find(|token| parts.iter().any(|part| token.text.contains(part)))
+    }
+
+    pub fn mention(&self, parts: &str) -> Option<Place> {
+        self.token_with(parts).map(|token| self.place(token))
     }
 
     pub fn place(&self, token: &Token) -> Place {
@@ -190,30 +201,37 @@ impl<'a> Scope<'a> {
                 Some(self.settings.resolved(&literal(text, without_spring_expression(&text.text))))
             }
             [minus, number] if minus.is("-") => Some(literal(number, &format!("-{}", number.text))),
-            [word, ..]
-                if word.kind == Kind::Word && word.text.starts_with(|it: char| it.is_ascii_digit()) =>
-            {
-                let digits = word.text.split('.').next()?.trim_end_matches(['L', 'l']).replace('_', "");
-                tokens.iter().all(|it| !it.is("*/-")).then(|| literal(word, &digits))
-            }
-            [word] if is_among("true false True False Integer.MAX_VALUE", &word.text) => {
-                Some(literal(word, &word.text.to_lowercase()))
-            }
-            [word]
-                if ["Acks.", "AutoOffsetReset.", "IsolationLevel."]
-                    .iter()
-                    .any(|it| word.text.starts_with(it)) =>
-            {
-                Some(literal(word, word.name()))
+            [word, rest @ ..] if let Some(value) = Scope::word_value(word) => {
+                rest.iter().all(|it| !it.is("*/-") && it.kind == Kind::Mark).then(|| literal(word, &value))
             }
             [word] => self.named(word, steps),
             [mark, rest @ ..] if mark.is("&*") => self.sum(rest, steps),
             [open, _, close, rest @ ..] if open.is("(") && close.is(")") => self.sum(rest, steps),
             [word, .., open, key, close] if word.kind == Kind::Word && open.is("[") && close.is("]") => {
-                self.setting_called(&key.text).filter(|_| key.kind == Kind::Text)
+                self.setting_called(&key.text).or_else(|| self.variable(word, &key.text)).filter(|_| key.kind == Kind::Text)
             }
             _ => self.returned(&Call::at(tokens)?, steps),
         }
+    }
+
+    /// Returns the value of a number, a truth value or a constant of .NET's client.
+    pub fn word_value(word: &Token) -> Option<String> {
+        if word.kind != Kind::Word {
+            None
+        } else if word.text.starts_with(|it: char| it.is_ascii_digit()) {
+            Some(word.text.split('.').next()?.trim_end_matches(['L', 'l']).replace('_', ""))
+        } else if is_among("true false True False Integer.MAX_VALUE", &word.text) {
+            Some(word.text.to_lowercase())
+        } else {
+            let (class, _) = word.text.split_once('.')?;
+            is_among("Acks AutoOffsetReset IsolationLevel", class).then(|| word.name().to_owned())
+        }
+    }
+
+    /// Returns a placeholder if `reader` reads the environment, whose value only production has.
+    fn variable(self, reader: &Token, name: &str) -> Option<Setting> {
+        let setting = Setting { key: String::new(), value: format!("${{{name}}}"), place: self.source.place(reader) };
+        reader.text.to_lowercase().contains("env").then_some(setting)
     }
 
     fn returned(self, call: &Call<'_>, steps: &mut u32) -> Option<Setting> {
@@ -226,7 +244,8 @@ impl<'a> Scope<'a> {
             [only] if is_among(CONVERTERS, name) => self.sum(only, steps),
             [key, ref default @ ..] if is_among(READERS, name) => {
                 let key = self.sum(key, steps)?.value;
-                self.setting_called(&key).or_else(|| self.sum(default.first()?, steps))
+                let fallback = || default.first().map_or_else(|| self.variable(call.word, &key), |it| self.sum(it, steps));
+                self.setting_called(&key).or_else(fallback)
             }
             _ => None,
         }
@@ -278,43 +297,38 @@ impl<'a> Scope<'a> {
         candidates.find_map(|source| Some((Scope { source, ..self }, named(source).next()?)))
     }
 
-    /// Lists the client settings that the file makes, in order.
-    pub fn settings(self, kind: ClientKind) -> Vec<Given> {
-        self.settings_at(kind).into_iter().map(|(_, given)| given).collect()
-    }
-
-    /// Returns the line of the first setting that the file makes.
-    pub fn home(self, kind: ClientKind) -> Option<Place> {
-        self.settings_at(kind).into_iter().next().map(|(place, _)| place)
-    }
-
-    fn settings_at(self, kind: ClientKind) -> Vec<(Place, Given)> {
-        let tokens = &self.source.tokens;
+    /// Lists the client settings among some of the file's tokens, in order.
+    pub fn settings(self, tokens: &[Token], kind: ClientKind) -> Vec<Given> {
         let mut given = Vec::new();
         for (index, token) in tokens.iter().enumerate() {
             let rest = &tokens[index + 1..];
             let separator = match rest {
                 [close, equals, ..] if close.is("]") && equals.is("=") => 2,
                 [equals, arrow, ..] if equals.is("=") && arrow.is(">") => 2,
-                [mark, ..] if mark.is(",:") || mark.text == "to" => 1,
-                [mark, ..] if mark.is("=") && self.source.language == "cs" => 1,
+                [mark, next, ..] if (mark.is(",:=") || mark.text == "to") && !next.is("=") => 1,
                 _ => continue,
             };
-            let is_read =
-                index > 1 && is_among(READERS, tokens[index - 2].name()) && tokens[index - 1].is("(");
-            let Some(name) = self.setting_name(token, kind).filter(|_| !is_read) else { continue };
+            let before = |steps: usize| index.checked_sub(steps).map(|at| &tokens[at]);
+            let is_read = before(2).is_some_and(|it| is_among(READERS, it.name())) && tokens[index - 1].is("(");
+            // Other libraries take a setting as an argument or a field.
+            let is_field = rest[0].is(":=") && (before(1).is_some_and(|it| it.is("(,{")) || token.text.contains(".Producer."));
+            let field = safety_names(kind).chain(["group.id"]).find(|it| folded(it) == folded(token.name()).replace("required", ""));
+            let name = self.setting_name(token, kind).filter(|_| token.kind == Kind::Text || !rest[0].is("=") || self.source.is_in("cs"));
+            let Some(name) = name.or(field.filter(|_| is_field).map(str::to_owned)).filter(|_| !is_read) else { continue };
 
             let value = &rest[separator..];
             let value = &value[..expression(value, ",;")];
+            let constant = value.first().filter(|it| value.len() == 1 && it.name().starts_with(char::is_uppercase));
+            let fallback = if self.is_random(value, 3) { "${random}" } else { UNKNOWN };
             let mut setting = self.value(value).unwrap_or_else(|| Setting {
                 key: String::new(),
-                value: if self.is_random(value, 3) { "${random}" } else { UNKNOWN }.to_owned(),
+                value: constant.and_then(|it| plain_value(&name, it.name())).unwrap_or(fallback).to_owned(),
                 place: self.source.place(token),
             });
             if setting.key.is_empty() {
                 setting.key.clone_from(&token.text);
             }
-            given.push((self.source.place(token), Given { name, setting }));
+            given.push(Given { name, setting });
         }
         given
     }
@@ -399,7 +413,7 @@ impl<'a> Scope<'a> {
         // Other brokers' libraries have such calls too.
         let is_of_kafka = || {
             ["NewTopic", "TopicBuilder"].iter().any(|it| call.word.text.contains(it))
-                && self.source.mention(&["kafka"]).is_some()
+                && self.source.mention("kafka").is_some()
         };
         if name.is_empty() && !is_of_kafka() {
             return None;

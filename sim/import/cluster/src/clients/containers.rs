@@ -5,7 +5,7 @@
 //!
 //! The container is the Compose service that builds the module, or that has its name as service, container or image.
 //! Failing that, it is one that sets a profile and names the module in its build, mounts or command. Without such a
-//! service, the module's own `Dockerfile` counts.
+//! service, the module's own `Dockerfile` counts. A container on Kubernetes is production's, so it replaces the service.
 //!
 //! In rising precedence, settings come from `ENV` in the last stage of the Dockerfile, `env_file`, `environment`, and
 //! `-Dname=value` or `--name=value` in variables such as `JAVA_OPTS` and in the command. A start script is not
@@ -20,6 +20,7 @@ use trial_text::folded;
 use trial_text::yaml::Yaml;
 
 use super::dockerfile;
+use super::manifests::Manifests;
 use super::settings::{Setting, Settings};
 use super::tree::{Module, env_file};
 use crate::Place;
@@ -66,8 +67,8 @@ pub(super) struct Launch {
     pub command: Vec<Setting>,
 }
 
-/// Returns the settings that a module gets from its container, in rising precedence.
-pub(super) fn settings(module: &Module, services: &Services) -> Vec<Setting> {
+/// Gives a module the settings of its container.
+pub(super) fn start(module: &mut Module, services: &Services, manifests: &Manifests) {
     let definitions = services.running(module).map(|it| services.definitions(it)).unwrap_or_default();
     let mut launch = match definitions.iter().rev().find_map(|it| Some((it, it.dockerfile()?))) {
         Some((service, path)) => {
@@ -75,10 +76,11 @@ pub(super) fn settings(module: &Module, services: &Services) -> Vec<Setting> {
         }
         None => dockerfile::read(&module.folder.join("Dockerfile"), &[]),
     };
-    for service in definitions {
+    module.is_on_kubernetes = manifests.apply_to(&mut launch, module);
+    for service in definitions.iter().filter(|_| !module.is_on_kubernetes) {
         service.apply_to(&mut launch, &module.variables);
     }
-    launch.settings()
+    module.environment = launch.settings();
 }
 
 impl Launch {

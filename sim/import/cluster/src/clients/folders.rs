@@ -66,13 +66,18 @@ pub fn is_foreign(entry: &DirEntry) -> bool {
         "bin" => has("Debug Release") || (is_output_of(GRADLE) && has("main default")),
         "obj" => has("Debug Release project.assets.json"),
         name => {
-            [TESTS, PACKAGES, OF_TOOLS].iter().any(|names| is_among(names, name))
+            [PACKAGES, OF_TOOLS].iter().any(|names| is_among(names, name))
                 || name == "trial-report"
-                || name.ends_with("Tests")
                 || (name.starts_with("bazel-") && entry.path_is_symlink())
         }
     };
-    by_name || has(MARKS) || (is_other_source_set(folder) && is_for_tests(&name))
+    by_name || has(MARKS) || is_of_tests(folder)
+}
+
+/// Returns true for a folder of tests.
+pub(super) fn is_of_tests(folder: &Path) -> bool {
+    let name = folder.file_name().unwrap_or_default().to_string_lossy();
+    is_among(TESTS, &name) || name.ends_with("Tests") || (is_other_source_set(folder) && is_for_tests(&name))
 }
 
 /// Returns true for a folder beside a JVM project's `src/main`, such as `src/integrationTest`.

@@ -4,7 +4,7 @@
 //! brings a new pair of a client's settings and a durability. Other topics only fill the load up to eight.
 //!
 //! At most 32 topics get a load. A function from one topic to another becomes a `pipeline` if it starts at the earliest
-//! record, has its group to itself and is the only writer of its output. With a transactional producer, it is
+//! record, has its group to itself and is the only writer of its output. If its offsets are in its producer's transaction, it is
 //! exactly-once. Any other transactional producer becomes a `bank`. The guarantee of a topic whose reader is made up
 //! ends at the topic. Without a cluster in the files, there are three brokers in three zones with
 //! `min.insync.replicas=2`, or as many as `--survive` and the topics need.
@@ -343,8 +343,7 @@ fn pipelines<'a>(clients: &'a [Client], loaded: &[String]) -> Vec<(&'a Client, &
             )
         };
         let ([_], [to]) = (&own(ClientKind::Consumer)[..], &own(ClientKind::Producer)[..]) else { continue };
-        // A listener container puts the offsets into the transaction of the application's producer.
-        let is_function = from.link.is_some() || to.is_transactional;
+        let is_function = if to.is_transactional { from.is_transactional } else { from.link.is_some() };
         // A pipeline is taken to have committed before, which would hide that a new group starts at the end.
         let starts_early =
             from.value("auto.offset.reset") == Some("earliest") && !from.config.contains_key(STORE);

@@ -2,13 +2,14 @@
 //!
 //! ```text
 //! tree: modules, with their settings files, code, build files and variables
-//!    -> containers, dockerfile: the variables and options that each application starts with
+//!    -> containers, dockerfile, manifests: the variables and options that each application starts with
 //!    -> profiles: the settings in force, for Spring and Quarkus
 //!    -> environments: the settings files in force, for other clients
-//!    -> spring, stream, quarkus, plain: clients, whose topics and own settings come from `code` and `factories`
+//!    -> spring, stream, quarkus, plain: clients, whose topics and literal settings come from `code` and `sites`
 //!       (sections: the clients that share one file)
-//!    -> rules: the settings that Kafka refuses
-//!    -> unread, commands, resources, creations: the signs of clients, settings, topics and brokers that all these have missed
+//!    -> observed: the clients that were seen to run, in their place
+//!    -> rules: the settings that Kafka refuses; aside: the mistakes that would hide all others
+//!    -> values, unread, commands, resources, creations: the signs of settings, clients, topics and brokers that all these have missed
 //!    -> load: their topics and workloads, and stand-ins for the missing ends
 //! ```
 //!
@@ -19,6 +20,7 @@
 //! To add a framework, write a file beside `quarkus.rs` that builds a `Client` with its defaults, call it in
 //! `read_module`, and name the framework in `docs/how-to/campaigns.md`.
 
+mod aside;
 mod client;
 mod code;
 mod commands;
@@ -26,9 +28,11 @@ mod containers;
 mod creations;
 mod dockerfile;
 mod environments;
-mod factories;
 mod folders;
+mod libraries;
 pub(crate) mod load;
+mod manifests;
+pub mod observed;
 mod plain;
 mod profiles;
 mod quarkus;
@@ -36,11 +40,13 @@ mod resources;
 mod rules;
 mod sections;
 mod settings;
+mod sites;
 mod spring;
 mod stream;
 mod tokens;
 mod tree;
 mod unread;
+mod values;
 
 use std::path::{Path, PathBuf};
 
@@ -53,15 +59,18 @@ use trial_text::format::counted;
 
 use self::code::{Scope, Source};
 use self::creations::Creation;
+use self::observed::{Evidence, Observed};
 use self::profiles::Profiled;
+use self::sites::Sign;
 use self::settings::Settings;
 use self::tree::{Module, SettingsFile, Tree};
 use crate::notes::{Gap, Notes};
 use crate::topics::decides_durability;
-use crate::{Defect, FileAccount, ImportError, ImportOptions, Place};
+use crate::{Defect, FileAccount, ImportError, ImportOptions, Place, Question};
 
 pub use self::client::is_copied;
-pub(crate) use self::client::{Client, Library, Origin, Spelling, is_valid};
+pub(crate) use self::client::{Client, Origin, Spelling, is_valid};
+pub(crate) use self::libraries::Library;
 pub(crate) use self::environments::is_before_production;
 pub use self::folders::is_foreign;
 pub(crate) use self::settings::Setting;
@@ -116,6 +125,16 @@ pub(crate) struct Clients {
     creations: Vec<Creation>,
     pub not_obeyed: SortedSet<String>,
     pub defects: Vec<Defect>,
+    /// A line for each client, with the sources of the settings that decide.
+    pub sources: Vec<String>,
+    /// The text of a description, if the tests have just run.
+    pub description: Option<String>,
+    /// The command with which Trial would observe the clients.
+    command: String,
+    /// The code that uses Kafka beside the clients, each with its application.
+    signs: Vec<(String, Sign)>,
+    /// The clients that Spring Boot would build for each application.
+    of_boot: Vec<Client>,
     /// The profiles that Trial could have taken in place of its choice, each with its application.
     untaken: SortedSet<(String, String)>,
     /// The settings files that gave a client, each with its format and the lines of its settings.
@@ -132,7 +151,7 @@ pub(crate) struct Clients {
 struct Application<'a> {
     module: &'a Module,
     settings: &'a Settings,
-    profiled: &'a Profiled<'a>,
+    profiled: &'a Profiled,
     /// All code of the repository, the module's own first.
     sources: &'a [&'a Source],
     /// The profiles that the user has asked for.
@@ -169,16 +188,104 @@ impl Clients {
         if options.app_profiles.is_empty() {
             clients.note_untaken_profiles(&tree);
         }
-        clients.note_stray_values(&tree.texts);
+
+        let stated = values::stated(&tree.texts);
+        clients.command = tree.observing_command();
+        clients.read_observations(paths, options, &tree, &stated)?;
+        clients.finish(options.question);
+        clients.note_stray_values(&stated);
         clients.notes.append(tree.notes);
         if options.clients_only {
-            clients.creations.clear();
+            clients.leave_out_servers();
         } else {
             clients.add_creations(tree.creations);
             clients.creations.retain(|it| !tree.asides.contains(&it.place.file));
             clients.unread_servers = tree.unread_servers;
         }
         Ok(clients)
+    }
+
+    /// Forgets the signs of topics and brokers, for a cluster that is assumed to be sound.
+    pub fn leave_out_servers(&mut self) {
+        self.creations.clear();
+        self.unread_servers = UnreadServers::default();
+    }
+
+    /// Takes the clients of the tests that have just run, or else those of a description, and those of production's logs.
+    fn read_observations(&mut self, paths: &[PathBuf], options: &ImportOptions, tree: &Tree, stated: &[values::Stated]) -> Result<(), ImportError> {
+        let root = paths.iter().find(|it| it.is_dir()).map_or(Path::new("."), PathBuf::as_path);
+        let named = paths.iter().find(|it| it.ends_with(observed::FILE_NAME)).cloned();
+        let kept = named.or(Some(root.join(observed::FILE_NAME)).filter(|it| paths.iter().any(|path| path == root) && it.is_file()));
+        let evidence = Evidence { tree, root, stated, observed: &[] };
+
+        let mut all: Option<Vec<Observed>> = options.observed.clone();
+        if let Some(fresh) = &mut all {
+            fresh.iter_mut().for_each(|it| it.digest = evidence.digest(it, self));
+            self.description = Some(observed::written(fresh.clone()));
+        } else if let Some(path) = &kept {
+            all = Some(observed::read(path)?);
+        }
+        if let Some(path) = kept {
+            self.files.insert(path, ("a description of clients", Vec::new()));
+        }
+
+        // To any other command, a log tells an incident.
+        let is_log = |path: &&PathBuf| options.question.is_some() && path.is_file() && !tree.seen.contains(path);
+        for path in paths.iter().filter(is_log).filter(|it| !it.ends_with(observed::FILE_NAME)) {
+            let dumps = observed::logs::read(path)?;
+            if !dumps.is_empty() {
+                self.files.insert(path.clone(), ("a log with clients' settings", Vec::new()));
+                all.get_or_insert_default().extend(dumps);
+            }
+        }
+
+        if let Some(observed) = &all {
+            self.take_observed(&Evidence { observed, ..evidence });
+        }
+        Ok(())
+    }
+
+    /// Settles each client's settings, and notes the code that Trial has neither read nor seen to run.
+    fn finish(&mut self, question: Option<Question>) {
+        let mut all = std::mem::take(&mut self.all);
+        let mut told = SortedSet::new();
+        for client in &mut all {
+            if let Some(place) = client.unseen_at.as_ref().filter(|it| told.insert((*it).clone())) {
+                let is_known = client.library.may_be(Library::Java) || client.library.is_librdkafka();
+                let note = format!("the code at {place} decides the settings of a {}; to observe them, run `{}`", role(client.kind), self.command);
+                self.notes.add(if is_known { Gap::Setting } else { Gap::Client }, note);
+            }
+            client.finish(self);
+        }
+        self.all = all;
+
+        let mut owners = SortedSet::new();
+        for (owner, Sign { place, word, .. }) in self.signs.iter().filter(|(owner, _)| owners.insert(owner)) {
+            let note = format!("left out the clients of {owner} that {place} may have or change ({word}); to observe them, run `{}`", self.command);
+            self.notes.add(Gap::Client, note);
+        }
+
+        self.sources = self.all.iter().map(Client::sources).collect();
+        self.sources.dedup();
+        self.note_offsets_outside_transactions(question);
+        if let Some(question) = question {
+            self.set_late_starts_aside(question);
+        }
+    }
+
+    /// Notes code that changes a framework's clients, if it has one of the space-separated `parts`.
+    fn add_sign(&mut self, module: &Module, parts: &str) {
+        for source in &module.sources {
+            if let Some(token) = source.token_with(parts) {
+                let sign = Sign { place: source.place(token), word: token.text.clone(), kinds: Vec::new() };
+                self.signs.push((module.name.clone(), sign));
+            }
+        }
+    }
+
+    /// Returns true for a line whose meaning a reader of settings files has settled.
+    fn is_read_exactly(&self, place: &Place) -> bool {
+        !self.own_settings.contains(place) && self.files.keys().any(|path| Place::new(&shown(path), 1).file == place.file)
     }
 
     /// Adds the signs in the files that have given no client's settings and no declaration.
@@ -266,13 +373,18 @@ impl Clients {
 
     /// Lists all that can keep an application from its guarantee, in words that can follow "has".
     fn risks(&self, owner: &str) -> Vec<String> {
-        let mut risks =
-            Vec::from_iter(self.all.iter().filter(|it| it.owner == owner).flat_map(Client::risks));
-        risks.extend(
-            self.defects
-                .iter()
-                .map(|it| format!("a part that cannot start ({})", it.what.trim_end_matches('.'))),
-        );
+        // A factory in the code may start from the files.
+        let is_open = self.all.iter().any(|it| it.owner == owner && it.unseen_at.is_some());
+        let own = self.all.iter().chain(self.of_boot.iter().filter(|_| is_open)).filter(|it| it.owner == owner);
+        let mut refusals = Clients::default();
+        let mut risks = Vec::new();
+        for mut client in own.cloned() {
+            client.finish(&mut refusals);
+            risks.extend(client.risks());
+        }
+
+        let defects = refusals.defects.iter().map(|it| it.what.trim_end_matches('.'));
+        risks.extend(defects.map(|what| format!("a part that cannot start ({what})")));
         for DeclaredTopic { name, replicas, config, .. } in &self.topics {
             let few = replicas.iter().filter(|it| it.number().is_none_or(|count| count < 3));
             let weak = config.iter().filter(|it| decides_durability(&it.name)).map(|it| &it.setting);
@@ -303,8 +415,11 @@ impl Clients {
             quarkus::read(app, self);
             "Quarkus's settings"
         } else {
-            spring::read(app, self);
-            stream::read(app, self);
+            // Micronaut's annotations have the same names.
+            if app.module.mention("io.micronaut").is_none() {
+                spring::read(app, self);
+                stream::read(app, self);
+            }
             "Spring's settings"
         };
         let has_framework = self.all.len() > before;
@@ -319,6 +434,13 @@ impl Clients {
                 !is_of_framework
             };
             self.own_settings.extend(winners.filter(is_own).map(|it| it.place.clone()));
+            for (path, why) in app.profiled.unread.iter().filter(|(path, _)| trial_import_inputs::files::exists(path)) {
+                self.notes.add(Gap::Files, format!("left out {}: {why}", shown(path)));
+            }
+            for Setting { value, place, .. } in &app.profiled.other_platforms {
+                let note = format!("left out the document at {place}, since no file shows that the application runs on {value}; if it does, set spring.main.cloud-platform");
+                self.notes.add(Gap::Setting, note);
+            }
             for missing in &app.profiled.missing {
                 let note = format!(
                     "{} gets settings from {missing}, which is not in the repository; add a copy of its files, or use `trial test`",
@@ -329,8 +451,12 @@ impl Clients {
         }
 
         plain::read(app, has_framework, self);
-        self.note_unread_code(app.module, app.sources, before);
-        self.note_offsets_outside_transactions(app.module, before);
+        let has_clients = self.all.len() > before;
+        self.signs.extend(sites::signs(app.module, app.sources, has_clients).into_iter().map(|it| (app.module.name.clone(), it)));
+        // The binder takes any function for a binding.
+        if !has_clients && ["stream-binder-kafka", "starter-stream-kafka"].iter().any(|it| app.module.build.contains(it)) {
+            self.add_sign(app.module, "@SpringBootApplication");
+        }
         for topic in app.scopes().flat_map(Scope::declared) {
             if topic.name.is_empty() {
                 self.creations.push(Creation::of_nameless(topic));
@@ -340,42 +466,6 @@ impl Clients {
         }
         self.has_application |= has_framework || (self.all.len() > before && !app.module.sources.is_empty());
         has_framework
-    }
-
-    /// Notes a transactional application that may commit its offsets apart from its output. Its clients start at `first`.
-    fn note_offsets_outside_transactions(&mut self, module: &Module, first: usize) {
-        let own = || self.all[first..].iter().filter(|it| it.link.is_none());
-        let is_function =
-            own().any(|it| it.is_transactional) && own().any(|it| it.kind == ClientKind::Consumer);
-        let joins = "ffsetsToTransaction offsets_to_transaction setTransactionManager setKafkaAwareTransactionManager \
-            ContainerFactoryConfigurer";
-        if !is_function || module.mention(&Vec::from_iter(joins.split_whitespace())).is_some() {
-            return;
-        }
-
-        let is_written = |topic: &String| {
-            own()
-                .any(|it| it.kind == ClientKind::Producer && it.is_transactional && it.topics.contains(topic))
-        };
-        let is_downstream = own()
-            .filter(|it| it.kind == ClientKind::Consumer)
-            .all(|it| !it.topics.is_empty() && it.topics.iter().all(is_written));
-
-        // Spring Boot's own containers put them into the transaction.
-        let builds = |it: &Source| {
-            if is_downstream && stands_apart(it, module) {
-                return None;
-            }
-
-            let container =
-                it.calls("ConcurrentKafkaListenerContainerFactory").next().map(|call| it.place(call.word));
-            container.or_else(|| plain::constructs(it, ClientKind::Consumer))
-        };
-        if let Some(place) = module.sources.iter().find_map(builds) {
-            self.assume(Gap::Setting, format!(
-                "that the consumer of {place} commits in its producer's transaction, though no code shows it (`trial test` can tell)"
-            ));
-        }
     }
 
     /// Notes something that Trial had to make up. The words can follow "assumed".
@@ -414,7 +504,6 @@ impl Clients {
     fn add(&mut self, mut client: Client) {
         let mut seen = SortedSet::new();
         client.topics.retain(|name| trial_scenarios::is_topic_name(name) && seen.insert(name.clone()));
-        client.finish(self);
         self.all.push(client);
     }
 
@@ -431,24 +520,14 @@ impl Clients {
     }
 }
 
-/// Returns true for a file that writes no record, and that no name ties to a file which does.
-fn stands_apart(source: &Source, module: &Module) -> bool {
-    let writes = |it: &Source| {
-        it.mention(&["roduce", "ransaction"]).is_some()
-            || it.calls("send Send publish Publish").next().is_some()
-    };
-    let names = |one: &Source, other: &Source| {
-        let [own, stem] = [one, other].map(|it| Path::new(&it.file).file_stem().unwrap_or_default());
-        own != stem && one.tokens.iter().any(|it| it.text.split(['.', '/']).any(|part| stem == part))
-    };
-    let is_tied = |writer: &Source| names(source, writer) || names(writer, source);
-    !writes(source) && !module.sources.iter().any(|it| writes(it) && is_tied(it))
+fn role(kind: ClientKind) -> &'static str {
+    if kind == ClientKind::Producer { "producer" } else { "consumer" }
 }
 
 /// Finds the settings for a library's code: those of the nearest module that has any for Kafka.
-fn host_of<'a, 'b>(module: &Module, tree: &Tree, profiled: &'a [Profiled<'b>]) -> Option<&'a Profiled<'b>> {
-    if module.mention(&["springframework", "reactive.messaging"]).is_none()
-        || module.mention(&["@SpringBootApplication"]).is_some()
+fn host_of<'a>(module: &Module, tree: &Tree, profiled: &'a [Profiled]) -> Option<&'a Profiled> {
+    if module.mention("springframework reactive.messaging").is_none()
+        || module.mention("@SpringBootApplication").is_some()
     {
         return None;
     }

@@ -6,7 +6,7 @@
 
 use trial_client::properties::ClientKind;
 
-use super::client::{Client, InForce, Offsets, STORE, Spelling};
+use super::client::{AUTO_COMMIT, Client, Offsets, Spelling};
 use super::tokens::Call;
 use super::{Application, Clients, Given};
 use crate::Place;
@@ -57,6 +57,7 @@ pub(super) fn read(app: &Application<'_>, clients: &mut Clients) {
             clients.add(client);
         }
     }
+    clients.add_sign(app.module, "ClientCustomizer default-kafka-broker");
 }
 
 fn configure(client: &mut Client, app: &Application<'_>, prefix: &str, clients: &mut Clients) {
@@ -78,8 +79,11 @@ fn configure(client: &mut Client, app: &Application<'_>, prefix: &str, clients: 
     }
 
     // Quarkus takes only `kafka.` off a global name, and turns its other marks into dots.
-    let global = settings.under("kafka").into_iter().map(|(name, setting)| (name.replace('-', "."), setting));
-    let all = global.chain(settings.under(&shared)).chain(settings.under(prefix));
+    let dotted = |name: String| name.to_lowercase().replace(|it: char| !it.is_ascii_alphanumeric(), ".");
+    let global = settings.under("kafka").into_iter().map(|(name, setting)| (dotted(name), setting));
+    // SmallRye takes a name with underscores for a variable's.
+    let own = settings.under(&shared).into_iter().chain(settings.under(prefix));
+    let all = global.chain(own.map(|(name, setting)| (if name.contains('_') { name.to_lowercase().replace('_', ".") } else { name }, setting)));
     client.apply_as_written(Given::all(all.collect()), clients);
 
     if let Some(topics) = attribute("topics").or(attribute("topic")) {
@@ -90,10 +94,8 @@ fn configure(client: &mut Client, app: &Application<'_>, prefix: &str, clients: 
     let own = ["connector", "topic", "topics", "concurrency", "partitions", "commit-strategy"];
     clients.understood.extend(own.into_iter().filter_map(attribute).map(|it| it.place));
 
-    // SmallRye polls ahead of the application, so Kafka's auto commit does not wait for a record to be processed.
-    if let Some(auto_commit) = client.config.get("enable.auto.commit").filter(|it| it.value == "true") {
-        client.config.insert(STORE.to_owned(), InForce::clone(auto_commit));
-    } else if is("commit-strategy", "ignore") {
+    client.commit_ahead();
+    if is("commit-strategy", "ignore") && client.value(AUTO_COMMIT) != Some("true") {
         client.offsets = Offsets::Dropped;
     }
     for (key, value) in [("failure-strategy", "ignore"), ("waitForWriteCompletion", "false")] {

@@ -9,6 +9,8 @@
 //! - Java's client from 4.0 on has more than five requests in flight, and idempotence is not off. An unknown version is
 //!   taken for an earlier one, which turns idempotence off.
 //! - Java's client has a `delivery.timeout.ms` below `linger.ms` plus `request.timeout.ms`.
+//! - librdkafka has a `max.poll.interval.ms` below `session.timeout.ms` in a classic group, or a `message.timeout.ms`
+//!   above the `transaction.timeout.ms` of its transactions.
 //! - A session or transaction timeout is outside the brokers' limits. If the brokers are assumed, that only makes a
 //!   pass inconclusive.
 //!
@@ -17,8 +19,9 @@
 use trial_client::properties::ClientKind;
 use trial_scenarios::server_properties::Configs;
 
-use super::Clients;
-use super::client::{Client, IDEMPOTENCE, IN_FLIGHT, InForce, KAFKA_2, Library, Offsets, Origin};
+use super::{Clients, role};
+use super::client::{Client, IDEMPOTENCE, IN_FLIGHT, InForce, Offsets, Origin};
+use super::libraries::{KAFKA_2, Library};
 use crate::Defect;
 use crate::description::number;
 use crate::notes::Gap;
@@ -26,6 +29,8 @@ use crate::notes::Gap;
 const DELIVERY: &str = "delivery.timeout.ms";
 const REQUEST: &str = "request.timeout.ms";
 const SESSION: &str = "session.timeout.ms";
+const POLL: &str = "max.poll.interval.ms";
+const TRANSACTION: &str = "transaction.timeout.ms";
 
 impl Client {
     fn number(&self, name: &str) -> Option<u32> {
@@ -44,9 +49,8 @@ impl Client {
 
     /// Notes that the client cannot start unless the setting gets this value.
     fn refuse(&self, why: &str, (name, value): (&str, &str), clients: &mut Clients) {
-        let role = if self.kind == ClientKind::Producer { "producer" } else { "consumer" };
-        let what = format!("A {role} of {} cannot start, because {why}.", self.owner);
-        clients.defects.push(Defect { what, changes: vec![self.change(name, value)] });
+        let what = format!("A {} of {} cannot start, because {why}.", role(self.kind), self.owner);
+        clients.defects.push(Defect { what, changes: vec![self.change(name, value)], comes_last: false });
     }
 
     pub(super) fn settle_idempotence(&mut self, clients: &mut Clients) {
@@ -67,7 +71,7 @@ impl Client {
         let obstacles = Vec::from_iter(obstacles.into_iter().filter(|it| it.0));
 
         let is_asked_for = self.is_transactional || (is_on && self.sets(IDEMPOTENCE));
-        if is_asked_for && !self.is_blend {
+        if is_asked_for && !self.is_partial {
             let need = if self.is_transactional { "a transaction" } else { "enable.idempotence=true" };
             for (_, name, value, words) in obstacles {
                 self.refuse(&format!("{need} needs {words}"), (name, value), clients);
@@ -88,7 +92,7 @@ impl Client {
 
     /// Settles more than five requests in flight for a producer that is idempotent only by default.
     fn settle_requests_in_flight(&mut self, clients: &mut Clients) {
-        if self.library == Library::Java4 {
+        if self.library == Library::Java4 && !self.is_partial {
             let why = "idempotence is on by default and needs at most 5 requests in flight";
             self.refuse(why, (IN_FLIGHT, "5"), clients);
             self.config.remove(IN_FLIGHT);
@@ -111,7 +115,7 @@ impl Client {
 
         let least =
             request.saturating_add(linger.unwrap_or(if self.library == Library::Java4 { 5 } else { 0 }));
-        if delivery < least && self.library != Library::Librdkafka && !self.is_blend {
+        if delivery < least && !self.library.is_librdkafka() && !self.is_partial {
             let why = format!("{DELIVERY} must be at least linger.ms + {REQUEST}");
             self.refuse(&why, (DELIVERY, &least.to_string()), clients);
         }
@@ -122,6 +126,26 @@ impl Client {
         }
     }
 
+    /// Checks librdkafka's rule that a record may not outlast its transaction.
+    pub(super) fn settle_transaction_timeout(&mut self, clients: &mut Clients) {
+        let most = self.number(TRANSACTION).unwrap_or(60_000);
+        let is_checked = self.library.is_librdkafka() && self.is_transactional && !self.is_partial;
+        if is_checked && self.sets(DELIVERY) && self.number(DELIVERY) > Some(most) {
+            let why = format!("message.timeout.ms must not exceed {TRANSACTION}");
+            self.refuse(&why, (DELIVERY, &most.to_string()), clients);
+        }
+    }
+
+    /// Checks librdkafka's rule that a member may take a whole session between two polls.
+    pub(super) fn settle_poll_interval(&mut self, clients: &mut Clients) {
+        let session = self.number(SESSION).unwrap_or(45_000);
+        let is_checked = self.library.is_librdkafka() && self.value("group.protocol") != Some("consumer") && !self.is_partial;
+        if is_checked && self.number(POLL).unwrap_or(300_000) < session {
+            self.refuse(&format!("{POLL} must be at least {SESSION}"), (POLL, &session.to_string()), clients);
+            self.adjust(POLL, session);
+        }
+    }
+
     /// Brings a timeout within the limits that the brokers set for it.
     fn fit_timeout(&mut self, brokers: &Configs, are_assumed: bool, clients: &mut Clients) {
         let limit = |name, default| number(brokers, name).unwrap_or(default);
@@ -129,7 +153,7 @@ impl Client {
             self.offsets != Offsets::Dropped && self.value("group.protocol") != Some("consumer");
         let (name, default, least, most) = match self.kind {
             ClientKind::Producer if self.is_transactional => {
-                ("transaction.timeout.ms", 60_000, 1, limit("transaction.max.timeout.ms", 900_000))
+                (TRANSACTION, 60_000, 1, limit("transaction.max.timeout.ms", 900_000))
             }
             ClientKind::Consumer if has_session => {
                 let least = limit("group.min.session.timeout.ms", 6_000);

@@ -2,7 +2,7 @@
 //!
 //! If their settings were merged, a safe section could hide one that loses records.
 //!
-//! If the code of one client names a section, other code does not get it. A section such as `DEFAULT` or `Common` holds
+//! A section such as `DEFAULT` or `Common` holds
 //! the defaults of the others. So does a section of consumers without a `group.id`, if another has one and the code
 //! sets none.
 
@@ -10,8 +10,6 @@ use trial_sorted::SortedSet;
 use trial_text::folded;
 
 use super::Given;
-use super::code::Source;
-use super::tokens::Kind;
 
 /// The parts of a key that belong to the section before them.
 const INNER: [&str; 2] = ["properties.", "config."];
@@ -79,11 +77,4 @@ fn is_general(section: &str) -> bool {
     let name = folded(section.trim_end_matches('.').rsplit('.').next().unwrap_or_default());
     SHARED.iter().any(|word| name.contains(word))
         || GENERAL.iter().fold(name, |rest, word| rest.replace(word, "")).is_empty()
-}
-
-/// Returns true if the code has a section's name or the end of it, as in `GetSection("Kafka:Producer")`.
-pub(super) fn is_named_by(section: &str, source: &Source) -> bool {
-    let section = format!(".{section}");
-    let mut strings = source.tokens.iter().filter(|it| it.kind == Kind::Text && !it.text.is_empty());
-    strings.any(|it| section.ends_with(&format!(".{}.", it.text.replace(':', ".").to_lowercase())))
 }

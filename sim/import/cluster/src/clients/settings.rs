@@ -16,6 +16,8 @@ use trial_text::{folded, properties};
 use crate::documents::{Document, documents};
 use crate::{ImportError, Place};
 
+/// Stands for a value that cannot be followed.
+pub(super) const UNKNOWN: &str = "${?}";
 /// The most placeholders that one value may need. It ends cycles too.
 const LOOKUPS_MAX: u32 = 50;
 /// The most settings of one YAML document, in which aliases can multiply.
@@ -70,9 +72,13 @@ impl Settings {
         self.get(key).filter(|it| it.is_known() && !it.value.is_empty()).map(|it| it.value)
     }
 
-    /// Lists the settings below `prefix`, each with the rest of its name.
+    /// Lists the settings below `prefix`, each with the rest of its name. That of a variable is written as a property's.
     pub fn under(&self, prefix: &str) -> Vec<(String, Setting)> {
-        let below = |it: &Setting| Some((rest_after(&it.key, prefix)?.to_owned(), self.resolved(it)));
+        let below = |it: &Setting| {
+            let rest = rest_after(&it.key, prefix)?;
+            let name = if it.key.contains('.') { rest.to_owned() } else { rest.to_lowercase().replace('_', ".") };
+            Some((name, self.resolved(it)))
+        };
         self.entries.iter().filter_map(below).collect()
     }
 
@@ -173,9 +179,12 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Vec<Vec<Setting>>, Import
     let flat = |document: Document| {
         let mut settings = Vec::new();
         flatten(&file, "", &document.yaml, &mut settings);
-        settings
+        match settings.get(SETTINGS_MAX) {
+            Some(last) => Err(ImportError::new(&last.place, format!("has more than {SETTINGS_MAX} settings in one document"))),
+            None => Ok(settings),
+        }
     };
-    Ok(documents(path, &without_build_variables(text))?.into_iter().map(flat).collect())
+    documents(path, &without_build_variables(text))?.into_iter().map(flat).collect()
 }
 
 /// Turns Maven's `@name@`, which is no YAML until the build has replaced it, into a placeholder.
@@ -190,7 +199,7 @@ fn without_build_variables(text: &str) -> String {
 }
 
 fn flatten(file: &str, key: &str, yaml: &Yaml, settings: &mut Vec<Setting>) {
-    if settings.len() >= SETTINGS_MAX {
+    if settings.len() > SETTINGS_MAX {
         return;
     }
 

@@ -4,19 +4,19 @@
 //! `concurrency` and `properties`. Topics come from `@KafkaListener`, `@SendTo`, a template's `send` and
 //! `template.default-topic`. Spring hands the names under `properties` to Java's client as they are written, so
 //! `properties.auto-offset-reset` has no effect, and gets a note.
+//!
+//! If code builds or changes a factory, the files no longer show that kind of client's settings, and it stays open.
 
 use trial_client::properties::{ClientKind, Translation};
-use trial_import_inputs::first_few;
+use trial_import_inputs::files::shown;
 use trial_text::folded;
 
-use super::client::{Client, Spelling};
+use super::client::{AUTO_COMMIT, Client, ISOLATION, Spelling};
 use super::code::Scope;
-use super::factories::{self, Factory};
 use super::settings::{Setting, Settings};
 use super::tokens::Call;
 use super::{Application, Clients, Given};
 use crate::Place;
-use crate::notes::Gap;
 
 /// The settings that Spring Boot has its own names for. Any other must stand below `properties`.
 const OWN_NAMES: [(&str, &str); 16] = [
@@ -37,8 +37,13 @@ const OWN_NAMES: [(&str, &str); 16] = [
     ("retries", "retries"),
     ("transaction-id-prefix", "transactional.id"),
 ];
-const TEMPLATES: [&str; 4] = ["KafkaTemplate", "KafkaOperations", "KafkaProducerTemplate", "KafkaSender"];
-const RECEIVERS: [&str; 3] = ["KafkaConsumerTemplate", "KafkaReceiver", "MessageListenerContainer"];
+const TEMPLATES: &str = "KafkaTemplate KafkaOperations KafkaProducerTemplate KafkaSender";
+const RECEIVERS: &str = "KafkaConsumerTemplate KafkaReceiver MessageListenerContainer";
+/// The parts of the names with which code changes the settings of producers, and of consumers.
+const CHANGERS: [&str; 2] = [
+    "DefaultKafkaProducerFactory SenderOptions updateConfigs setTransactionIdPrefix WithConfigurationOverride",
+    "DefaultKafkaConsumerFactory ReceiverOptions updateConfigs etKafkaConsumerProperties",
+];
 /// The places of Spring Boot's version in Maven's and Gradle's files.
 pub(super) const BOOT: [&str; 5] = [
     "spring-boot-starter-parent",
@@ -63,6 +68,12 @@ pub(super) fn key(kind: ClientKind, name: &str) -> String {
 /// Lists the settings below `spring.kafka` for one kind of client, in rising precedence.
 pub(super) fn given(settings: &Settings, kind: ClientKind, clients: &mut Clients) -> Vec<Given> {
     let mut given = Given::all(settings.under("spring.kafka.properties"));
+    for Given { setting, .. } in given.extract_if(.., |it| it.name == ISOLATION && kind == ClientKind::Consumer) {
+        let Setting { key: written, place, .. } = setting;
+        let note = format!("{place}: Spring Boot's own default overwrites {written}; write {}", key(kind, ISOLATION));
+        clients.notes.harmless().push(note);
+    }
+
     for (rest, setting) in settings.under(prefix(kind)) {
         if let Some((_, name)) = OWN_NAMES.iter().find(|(own, _)| folded(own) == folded(&rest)) {
             given.push(Given { name: (*name).to_owned(), setting });
@@ -87,7 +98,7 @@ pub(super) fn given(settings: &Settings, kind: ClientKind, clients: &mut Clients
 /// Adds an application's clients. Without code, its settings say which it has.
 pub(super) fn read(app: &Application<'_>, clients: &mut Clients) {
     let settings = app.settings;
-    let has_code = app.module.mention(&["springframework.kafka", "reactor.kafka", "cloud.stream"]).is_some();
+    let has_code = app.module.mention("springframework.kafka reactor.kafka cloud.stream").is_some();
     let has_bindings = settings.first_place(&["spring.cloud.stream"]).is_some();
     let by_settings =
         |prefixes: &[&str]| settings.first_place(prefixes).filter(|_| !has_code && !has_bindings);
@@ -98,57 +109,47 @@ pub(super) fn read(app: &Application<'_>, clients: &mut Clients) {
     for (scope, call) in &listeners {
         read_listener(app, *scope, call, clients);
     }
-    let receives =
-        app.module.mention(&RECEIVERS).or(by_settings(&["spring.kafka.consumer", "spring.kafka.listener"]));
-    if let Some(place) = receives.filter(|_| listeners.is_empty()) {
-        let mut consumer = least_safe(app, ClientKind::Consumer, &place, None, clients);
-        consumer.topics = app.scopes().flat_map(Scope::subscribed).collect();
-        clients.add(consumer);
+    if listeners.is_empty() {
+        let used_at = app.module.mention(RECEIVERS).or(by_settings(&["spring.kafka.consumer", "spring.kafka.listener"]));
+        let topics = Vec::from_iter(app.scopes().flat_map(Scope::subscribed));
+        read_factories(app, ClientKind::Consumer, used_at, &topics, clients);
     }
 
-    if let Some(place) =
-        app.module.mention(&TEMPLATES).or(by_settings(&["spring.kafka.producer", "spring.kafka.template"]))
-    {
-        read_producers(app, &place, clients);
+    let used_at = app.module.mention(TEMPLATES).or(by_settings(&["spring.kafka.producer", "spring.kafka.template"]));
+    let default_topic = settings.get("spring.kafka.template.default-topic");
+    clients.understood.extend(default_topic.iter().map(|it| it.place.clone()));
+    let topics = Vec::from_iter(app.scopes().flat_map(Scope::written).chain(default_topic.map(|it| it.value)));
+    read_factories(app, ClientKind::Producer, used_at, &topics, clients);
+
+    // An observation may show that a client starts from the files.
+    for kind in [ClientKind::Producer, ClientKind::Consumer] {
+        let top = Place::new(&shown(&app.module.folder.join("src/main/resources/application.properties")), 1);
+        let client = of_files(app, kind, &top, &mut Clients::default());
+        clients.of_boot.push(client);
     }
 }
 
-/// Adds a producer for each factory. One that a file builds may serve the templates of any file that builds none.
-fn read_producers(app: &Application<'_>, place: &Place, clients: &mut Clients) {
-    let default_topic = app.settings.get("spring.kafka.template.default-topic");
-    clients.understood.extend(default_topic.iter().map(|it| it.place.clone()));
-
-    let factories = factories::find(app, ClientKind::Producer, clients);
-    let builds = |scope: &Scope<'_>| factories.iter().any(|it| std::ptr::eq(it.scope.source, scope.source));
-    let shared = app.scopes().filter(|it| !builds(it)).flat_map(Scope::written);
-    let shared = Vec::from_iter(shared.chain(default_topic.map(|it| it.value)));
-    if factories.len() > 1 && !shared.is_empty() {
-        let (owner, topics) = (&app.module.name, first_few(&shared));
-        clients.assume(Gap::Harmless, format!("that each producer factory of {owner} writes to {topics}"));
+/// Adds a client for each factory that the code builds, or else one for Spring Boot's if that is used.
+fn read_factories(app: &Application<'_>, kind: ClientKind, used_at: Option<Place>, topics: &[String], clients: &mut Clients) {
+    let class = if kind == ClientKind::Producer { "DefaultKafkaProducerFactory" } else { "DefaultKafkaConsumerFactory" };
+    let before = clients.all.len();
+    for scope in app.scopes() {
+        for call in scope.source.calls(class) {
+            let place = scope.source.place(call.word);
+            let mut client = open(app, kind, &place, scope.settings(&scope.source.tokens, kind));
+            client.built_at = Some(place);
+            clients.add(Client { topics: topics.to_vec(), ..client });
+        }
     }
 
-    for factory in factories.iter().map(Some).chain(factories.is_empty().then_some(None)) {
-        let mut producer = client(app, ClientKind::Producer, factory, place, clients);
-        producer.topics = [factory.map(|it| it.scope.written()).unwrap_or_default(), shared.clone()].concat();
-        clients.add(producer);
+    if let Some(place) = used_at.filter(|_| clients.all.len() == before) {
+        let client = client(app, kind, &place, Vec::new(), clients);
+        clients.add(Client { topics: topics.to_vec(), ..client });
     }
 }
 
 fn read_listener(app: &Application<'_>, scope: Scope<'_>, call: &Call<'_>, clients: &mut Clients) {
     let place = scope.source.place(call.word);
-    let bean = call.named("containerFactory").and_then(|it| scope.value(it)).map(|it| it.value);
-    let bean = bean.as_deref().unwrap_or("kafkaListenerContainerFactory");
-    let mut consumer = least_safe(app, ClientKind::Consumer, &place, Some(bean), clients);
-    consumer.topics = call.named("topics").map(|list| scope.topics(list)).unwrap_or_default();
-
-    let id = call.named("id").filter(|_| call.named("idIsGroup").is_none());
-    if let Some(group) = call.named("groupId").or(id).and_then(|it| scope.value(it)) {
-        consumer.join(&group);
-    }
-    if let Some(count) = call.named("concurrency").and_then(|it| scope.value(it)?.number()) {
-        consumer.count = count;
-    }
-
     let own = call.named("properties").into_iter().flatten().filter_map(|token| {
         let (name, value) = token.text.split_once(['=', ':']).filter(|_| token.text.len() > 1)?;
         let setting = Setting {
@@ -158,92 +159,79 @@ fn read_listener(app: &Application<'_>, scope: Scope<'_>, call: &Call<'_>, clien
         };
         Some(Given { name: name.trim().to_owned(), setting: app.settings.resolved(&setting) })
     });
-    consumer.apply_as_written(own.collect(), clients);
+    let mut consumer = client(app, ClientKind::Consumer, &place, own.collect(), clients);
+    consumer.topics = call.named("topics").map(|list| scope.topics(list)).unwrap_or_default();
+    consumer.listens_at = Some(place.clone());
+
+    let id = call.named("id").filter(|_| call.named("idIsGroup").is_none());
+    if let Some(group) = call.named("groupId").or(id).and_then(|it| scope.value(it)) {
+        consumer.join(&group);
+    }
+    if let Some(count) = call.named("concurrency").and_then(|it| scope.value(it)?.number()) {
+        consumer.count = count;
+    }
 
     // With @SendTo, the container sends what the method returns.
     let reply = Call::at(call.after).filter(|it| it.word.name() == "@SendTo");
-    if let Some(topics) = reply.and_then(|it| it.argument("value", 0)).map(|it| scope.topics(it)) {
+    if let Some(topics) = reply.and_then(|it| it.argument("value", 0)).map(|it| scope.topics(it))
+        && changers(app, ClientKind::Producer).is_empty()
+    {
         consumer.link = Some(place.to_string());
-        let producer = least_safe(app, ClientKind::Producer, &place, None, clients);
+        let producer = of_files(app, ClientKind::Producer, &place, clients);
         clients.add(Client { topics, link: consumer.link.clone(), ..producer });
     }
     clients.add(consumer);
 }
 
-/// Builds a client from the factory in the file that defines `bean`, or else from the least safe one.
-fn least_safe(
-    app: &Application<'_>,
-    kind: ClientKind,
-    used_at: &Place,
-    bean: Option<&str>,
-    clients: &mut Clients,
-) -> Client {
-    let mut factories = factories::find(app, kind, clients);
-    let defines = |it: &Factory<'_>| bean.is_some_and(|bean| it.scope.source.calls(bean).next().is_some());
-    if factories.iter().any(defines) {
-        factories.retain(defines);
-    }
-
-    let built = factories.iter().map(|it| (it, client(app, kind, Some(it), used_at, clients)));
-    let Some((factory, taken)) = built.max_by_key(|(_, it)| it.risk()) else {
-        return client(app, kind, None, used_at, clients);
+/// Lists the files that build or change a factory, each with the line that shows it.
+fn changers<'a>(app: &Application<'a>, kind: ClientKind) -> Vec<(Scope<'a>, Place)> {
+    let changer = |scope: Scope<'a>| {
+        let source = scope.source;
+        let mut words = source.tokens.windows(2).filter(|pair| pair[0].text != "import").map(|pair| &pair[1]);
+        let parts = CHANGERS[usize::from(kind == ClientKind::Consumer)];
+        let word = words.find(|it| parts.split(' ').any(|part| it.text.contains(part)));
+        let overrides = source.calls("KafkaTemplate").find(|it| kind == ClientKind::Producer && it.arguments.len() > 1);
+        Some((scope, source.place(word.or(overrides.map(|it| it.word))?)))
     };
-    if factories.len() > 1 {
-        let file = &factory.scope.source.file;
-        clients
-            .assume(Gap::Harmless, format!("that {used_at} uses the least safe factory, which is in {file}"));
-    }
-    taken
+    app.scopes().filter_map(changer).collect()
 }
 
-/// Builds a client as a factory does, or else as Spring Boot's. `used_at` is its home if nothing else has its settings.
-fn client(
-    app: &Application<'_>,
-    kind: ClientKind,
-    factory: Option<&Factory<'_>>,
-    used_at: &Place,
-    clients: &mut Clients,
-) -> Client {
-    // A factory of the application's own replaces Spring Boot's, and with it all that the files say.
-    let own = factory.filter(|it| !it.has_boots_settings);
-    let mut client = if let Some(own) = own {
-        let home = own.code().find_map(|it| it.home(kind)).unwrap_or(Place::new(&own.scope.source.file, 1));
-        Client::new(&app.module.name, kind, home, Spelling::Code)
-    } else {
-        let home = app.home(&[prefix(kind), "spring.kafka"]).unwrap_or(used_at.clone());
-        Client::new(&app.module.name, kind, home, Spelling::SpringBoot)
+/// Builds a client as the application's factories do. `own` are the settings that only this one has.
+fn client(app: &Application<'_>, kind: ClientKind, used_at: &Place, own: Vec<Given>, clients: &mut Clients) -> Client {
+    let changers = changers(app, kind);
+    let Some((_, place)) = changers.first() else {
+        let mut client = of_files(app, kind, used_at, clients);
+        client.apply_as_written(own, clients);
+        return client;
     };
+
+    let in_code = changers.iter().flat_map(|(scope, _)| scope.settings(&scope.source.tokens, kind));
+    open(app, kind, place, in_code.chain(own).collect())
+}
+
+fn open(app: &Application<'_>, kind: ClientKind, place: &Place, given: Vec<Given>) -> Client {
+    let mut client = Client::new(&app.module.name, kind, place.clone(), Spelling::Code);
+    client.leave_open(place, given);
+    client
+}
+
+/// Builds a client as Spring Boot does. `used_at` is its home if no file has settings.
+fn of_files(app: &Application<'_>, kind: ClientKind, used_at: &Place, clients: &mut Clients) -> Client {
+    let home = app.home(&[prefix(kind), "spring.kafka"]).unwrap_or(used_at.clone());
+    let mut client = Client::new(&app.module.name, kind, home, Spelling::SpringBoot);
     client.default_to_kafka(app.module.kafka_major());
     // The container commits after the listener has returned.
-    client.default_to("Spring Kafka's", &[], &[("enable.auto.commit", "false")]);
-
-    if let Some(Factory { scope, .. }) = factory.filter(|it| it.is_incomplete) {
-        client.stand_in_for_all(&scope.home(kind).unwrap_or(client.home.clone()));
-    }
-    if own.is_none() {
-        app.stand_in_for_config_server(&mut client);
-        client.apply_as_written(given(app.settings, kind, clients), clients);
-    }
-    if let Some(Factory { scope, count, .. }) = factory {
-        client.doubt_shared_code(*scope, *count, clients);
-    }
-    for code in factory.into_iter().flat_map(Factory::code) {
-        client.apply_code(code, clients);
-    }
-    if let Some(Factory { scope, .. }) = factory.filter(|it| it.count > 1) {
-        client.is_blend = true;
-        clients.assume(
-            Gap::Harmless,
-            format!("that the factories in {} share their settings", scope.source.file),
-        );
-    }
-
+    client.default_to("Spring Kafka's", &[], &[(AUTO_COMMIT, "false")]);
+    app.stand_in_for_config_server(&mut client);
+    client.apply_as_written(given(app.settings, kind, clients), clients);
     if kind == ClientKind::Producer {
-        let begins = ["setTransactionIdPrefix"];
-        let place =
-            factory.map_or_else(|| app.module.mention(&begins), |it| it.scope.source.mention(&begins));
-        client.is_transactional |= place.is_some();
-    } else if let Some(concurrency) = app.settings.get("spring.kafka.listener.concurrency") {
+        return client;
+    }
+
+    // Only Spring Boot's own containers are known to put their offsets into its transactions.
+    let has_own_containers = app.scopes().any(|it| it.source.calls("ConcurrentKafkaListenerContainerFactory").next().is_some());
+    client.is_transactional = !has_own_containers && app.settings.get("spring.kafka.producer.transaction-id-prefix").is_some();
+    if let Some(concurrency) = app.settings.get("spring.kafka.listener.concurrency") {
         client.count = concurrency.number().unwrap_or(1);
         clients.understood.insert(concurrency.place);
     }

@@ -1,10 +1,13 @@
 //! Reads the bindings of Spring Cloud Stream's Kafka binder.
 //!
 //! `spring.cloud.stream.*` lies on top of `spring.kafka.*`. Topics come from `destination` and `StreamBridge`.
+//!
+//! The binder has its own prefix for transactions, with which all bindings share one producer. It commits by itself unless a
+//! binding's own `configuration` says otherwise.
 
 use trial_client::properties::ClientKind;
 
-use super::client::{Client, Offsets, Origin, Spelling};
+use super::client::{AUTO_COMMIT, Client, Offsets, Origin, Spelling};
 use super::settings::{Setting, Settings};
 use super::{Application, Clients, DeclaredTopic, Given, spring};
 use crate::notes::Gap;
@@ -38,6 +41,7 @@ pub(super) fn read(app: &Application<'_>, clients: &mut Clients) {
             binding.read(kind, &settings, clients);
         }
     }
+    clients.add_sign(app.module, "ProducerConfigCustomizer ConsumerConfigCustomizer");
 }
 
 struct Binding<'a> {
@@ -86,7 +90,7 @@ impl Binding<'_> {
         let defines = |source: &&super::code::Source| {
             self.function().is_some_and(|it| source.calls(it).next().is_some())
         };
-        self.app.module.sources.iter().filter(defines).any(|it| it.mention(&["KStream", "KTable"]).is_some())
+        self.app.module.sources.iter().filter(defines).any(|it| it.mention("KStream KTable").is_some())
     }
 
     fn kind(&self) -> ClientKind {
@@ -104,7 +108,7 @@ impl Binding<'_> {
 
     fn read(&self, kind: ClientKind, settings: &Settings, clients: &mut Clients) {
         let Binding { app, name } = *self;
-        let role = if kind == ClientKind::Producer { "producer" } else { "consumer" };
+        let role = super::role(kind);
         let binder = format!("{STREAM}.kafka.binder");
         let extended =
             [format!("{STREAM}.kafka.default.{role}"), format!("{STREAM}.kafka.bindings.{name}.{role}")];
@@ -126,16 +130,20 @@ impl Binding<'_> {
             setting.map(|setting| Given { name: name.to_owned(), setting })
         };
         let mut given = Vec::from_iter(renamed(settings.get(&format!("{binder}.required-acks")), "acks"));
-        given.extend(spring::given(settings, kind, clients));
+        given.extend(spring::given(settings, kind, clients).into_iter().filter(|it| it.name != "transactional.id"));
         given.extend(Given::all(settings.under(&format!("{binder}.configuration"))));
         given.extend(Given::all(settings.under(&format!("{binder}.{role}-properties"))));
-        if let Some(prefix) = settings.get(&format!("{binder}.transaction.transaction-id-prefix")) {
-            given.extend(renamed(Some(prefix), "transactional.id"));
+        given.retain(|it| it.name != AUTO_COMMIT);
+
+        let transactions = settings.get(&format!("{binder}.transaction.transaction-id-prefix"));
+        client.is_transactional = transactions.is_some();
+        if kind == ClientKind::Producer && transactions.is_some() {
+            given.extend(renamed(transactions, "transactional.id"));
             given.extend(Given::all(settings.under(&format!("{binder}.transaction.producer.configuration"))));
+        } else {
+            let own = extended.iter().flat_map(|prefix| settings.under(&format!("{prefix}.configuration")));
+            given.extend(Given::all(own.collect()));
         }
-        given.extend(
-            extended.iter().flat_map(|prefix| Given::all(settings.under(&format!("{prefix}.configuration")))),
-        );
         given.extend(renamed(extension("start-offset"), "auto.offset.reset"));
         client.apply_as_written(given, clients);
         if !knows_version && client.config.get("acks").is_some_and(|it| it.origin == Origin::Default(WHOSE)) {

@@ -11,9 +11,11 @@ use super::code::Source;
 use super::commands::{self, Action};
 use super::containers::{self, Services};
 use super::creations::{self, Creation};
+use super::environments::is_before_production;
+use super::manifests::Manifests;
 use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
 use super::settings::{self, Setting};
-use super::{resources, unread};
+use super::{observed, resources, unread};
 use crate::documents::documents;
 use crate::notes::{Gap, Notes};
 use crate::{ImportError, Place, compose};
@@ -31,6 +33,16 @@ const OF_KAFKA: &str = "kafka topic sarama franz-go goka faust quixstreams paral
     reactive.messaging cloud.stream @springbootapplication";
 /// The folders whose scripts and manifests are for readers or for CI.
 const ASIDE: &str = ".buildkite .circleci .gitlab ci doc docs examples samples smoke smoke-tests smoke_tests";
+const TEST_COMMANDS: [(&str, &str); 8] = [
+    ("pom.xml", "mvn test"),
+    ("gradlew", "./gradlew test --rerun"),
+    ("build.gradle", "gradle test --rerun"),
+    ("build.gradle.kts", "gradle test --rerun"),
+    ("go.mod", "go test ./..."),
+    ("Cargo.toml", "cargo test"),
+    ("pyproject.toml", "pytest"),
+    ("package.json", "npm test"),
+];
 /// The most entries that are searched behind a link.
 const LINKED_MAX: usize = 20_000;
 
@@ -45,6 +57,7 @@ fn is_needed_for_kafka(file: &SettingsFile, text: &str) -> bool {
 }
 
 /// A file of settings.
+#[derive(Clone)]
 pub(super) struct SettingsFile {
     pub path: PathBuf,
     pub is_named: bool,
@@ -68,8 +81,9 @@ pub(super) struct Module {
     pub build: String,
     /// The text of the build files in the folders above it.
     pub parent_builds: String,
-    /// The variables and options that its Dockerfile and a Compose file give it, in rising precedence.
+    /// The variables and options that its Dockerfile and its container give it, in rising precedence.
     pub environment: Vec<Setting>,
+    pub is_on_kubernetes: bool,
     /// The entries of the `.env` files in and above it.
     pub variables: Vec<Setting>,
 }
@@ -104,7 +118,7 @@ impl Module {
         self.version(&["kafka-clients", "kafka.version"]).map(|it| it[0]).or(of_boot)
     }
 
-    pub fn mention(&self, parts: &[&str]) -> Option<Place> {
+    pub fn mention(&self, parts: &str) -> Option<Place> {
         self.sources.iter().find_map(|source| source.mention(parts))
     }
 }
@@ -155,6 +169,7 @@ pub(super) struct Tree {
     pub scripts: Vec<(PathBuf, String)>,
     builds: Vec<(PathBuf, String)>,
     pub services: Services,
+    manifests: Manifests,
     /// The files and folders that the user named.
     roots: Vec<PathBuf>,
     /// The files that were opened.
@@ -190,6 +205,15 @@ impl Tree {
             tree.add_surroundings(folder);
         }
         Ok(tree)
+    }
+
+    /// Returns the command that observes the clients, with the usual way to run the tests of the first build.
+    pub fn observing_command(&self) -> String {
+        let root = self.roots.iter().find(|it| it.is_dir()).map_or(Path::new("."), PathBuf::as_path);
+        let by_file = TEST_COMMANDS.iter().find(|(file, _)| root.join(file).is_file());
+        let has_python = self.modules.iter().flat_map(|it| &it.sources).any(|it| it.is_in("py"));
+        let command = by_file.map_or(if has_python { "pytest" } else { "TEST-COMMAND" }, |(_, command)| command);
+        format!("trial campaign {} -- {command}", shown(root))
     }
 
     fn add_folder(&mut self, root: &Path) -> Result<(), ImportError> {
@@ -268,7 +292,7 @@ impl Tree {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_build =
             BUILDS.contains(&&*name) || ["gradle.properties", "libs.versions.toml"].contains(&&*name);
-        if is_data(path) || (!is_named && is_test(path)) {
+        if is_data(path) || (!is_named && is_test(path)) || name == observed::FILE_NAME {
             return Ok(());
         }
         if !(is_build || is_searched(path)) {
@@ -302,7 +326,10 @@ impl Tree {
             self.scripts.push((path.to_owned(), text.clone()));
         } else if CODE.contains(&&*ending) {
             if OF_KAFKA.split_whitespace().any(|word| lower.contains(word)) {
-                self.module_of(path, root).sources.push(Source::new(path, &text));
+                match Source::new(path, &text) {
+                    Ok(source) => self.module_of(path, root).sources.push(source),
+                    Err(why) => self.skip(path, &why),
+                }
             }
         } else if is_code(path) {
             if may_decide(path, root, &text) {
@@ -312,7 +339,7 @@ impl Tree {
         } else if SETTINGS.contains(&&*ending)
             && (["application", "appsettings"].iter().any(|it| name.starts_with(it))
                 || name.contains("compose")
-                || mentions(&["kafka", "bootstrap", "messaging", "stream", "acks", "broker", "group"]))
+                || mentions(&["kafka", "bootstrap", "messaging", "stream", "acks", "broker", "group", "apiversion"]))
         {
             self.add_settings(path, root, is_named, &text)?;
         }
@@ -350,9 +377,15 @@ impl Tree {
         text: &str,
     ) -> Result<(), ImportError> {
         let is_yaml = matches!(&*extension(path), "yaml" | "yml");
-        let document = is_yaml.then(|| documents(path, text).ok()?.into_iter().next()).flatten();
-        if let Some(document) = document.filter(|it| compose::is_compose(&it.yaml)) {
-            self.services.add(&document, is_named);
+        let mut all = is_yaml.then(|| documents(path, text).ok()).flatten().unwrap_or_default();
+        if let Some(document) = all.first().filter(|it| compose::is_compose(&it.yaml)) {
+            self.services.add(document, is_named);
+            return Ok(());
+        }
+        all.retain(|it| it.yaml.at(&["apiVersion"]).is_set());
+        if !all.is_empty() {
+            let is_deployed = !is_aside(path, root) && !is_before_production(path.strip_prefix(root).unwrap_or(path));
+            self.manifests.0.extend(all.into_iter().filter(|_| is_named || is_deployed));
             return Ok(());
         }
 
@@ -364,7 +397,7 @@ impl Tree {
             Err(error) => {
                 if unread::shows_settings(path, &clients_part(path, root, text)) {
                     let why = "it has settings of a client, and cannot be parsed; mend it, or render it if it is a template";
-                    self.notes.add(Gap::Files, format!("left out {}: {why}", error.place));
+                    self.notes.add(Gap::Files, format!("left out {}: {why} ({})", error.place, error.what));
                 }
                 return Ok(());
             }
@@ -405,7 +438,7 @@ impl Tree {
             module.variables =
                 folders.into_iter().rev().flat_map(|folder| env_file(&folder.join(".env"))).collect();
 
-            module.environment = containers::settings(module, &self.services);
+            containers::start(module, &self.services, &self.manifests);
         }
     }
 }

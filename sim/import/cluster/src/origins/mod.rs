@@ -10,6 +10,7 @@ mod service;
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_client::properties::ClientKind;
 use trial_run_record::SettingEdit;
@@ -34,7 +35,8 @@ const COPIES: [(&str, u32, u32); 4] = [
 ];
 
 /// A line of a file.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
 pub struct Place {
     /// The file's path.
     pub file: String,
@@ -52,6 +54,21 @@ impl Place {
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)
+    }
+}
+
+impl From<Place> for String {
+    fn from(place: Place) -> String {
+        place.to_string()
+    }
+}
+
+impl TryFrom<String> for Place {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Place, Self::Error> {
+        let place = text.rsplit_once(':').and_then(|(file, line)| Some(Place::new(file, line.parse().ok()?)));
+        place.ok_or("expected FILE:LINE")
     }
 }
 
@@ -82,13 +99,15 @@ impl Advice {
     }
 }
 
-/// A mistake with which a part of the design cannot start, so that no run can show it.
+/// A mistake that needs no run, such as one with which a part of the design cannot start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Defect {
     /// The mistake, in a sentence.
     pub what: String,
     /// The changes that mend it.
     pub changes: Vec<Advice>,
+    /// True if the part does start, and the mistake is told after those that the runs find.
+    pub comes_last: bool,
 }
 
 /// The sources of an imported scenario's settings.
@@ -107,6 +126,28 @@ impl Origins {
     /// Returns true if the files have any producer or consumer.
     pub fn has_clients(&self) -> bool {
         !self.clients.is_empty()
+    }
+
+    /// Returns the mistake of a Compose file that has only one broker.
+    pub(crate) fn lone_broker(&self) -> Option<Defect> {
+        let place = self.servers.resize("nodes", "3").filter(|_| self.servers.is_lone_service())?.place;
+        let text = "if that is only for development, add --clients-only; otherwise --survive none tests it as it is, and --brokers 3 a larger one";
+        Some(Defect {
+            what: "The Compose file has one broker, which cannot survive its own loss.".to_owned(),
+            changes: vec![Advice { place, text: text.to_owned() }],
+            comes_last: true,
+        })
+    }
+
+    /// Returns the command that tests an application's code.
+    pub fn code_test(&self) -> Option<String> {
+        let first = self.clients.iter().find(|it| it.kind == ClientKind::Consumer).or(self.clients.first())?;
+        let topic = |kind, flag: &str| {
+            let own = self.clients.iter().filter(|it| it.kind == kind && it.owner == first.owner);
+            let name = own.flat_map(|it| &it.topics).find(|it| kind == first.kind || !first.topics.contains(it));
+            name.map_or_else(|| format!(" {flag} TOPIC"), |name| format!(" {flag} {name}"))
+        };
+        Some(format!("trial test{}{} -- COMMAND", topic(ClientKind::Consumer, "--in"), topic(ClientKind::Producer, "--out")))
     }
 
     /// Turns a fix that was tried on `scenario` into changes of the user's files.

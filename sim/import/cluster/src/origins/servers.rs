@@ -50,6 +50,11 @@ impl ServerFiles {
         }
     }
 
+    /// Returns true if the cluster is one broker of a Compose project.
+    pub fn is_lone_service(&self) -> bool {
+        self.brokers == 1 && !self.services.is_empty()
+    }
+
     pub fn add_script(&mut self, path: &Path, text: &str) {
         self.scripts.push(Part::of_text(path, text));
     }

@@ -81,8 +81,8 @@ impl StatedClient {
             topics: client.topics.clone(),
             given: given.map(|(name, setting)| (name.clone(), setting.value.clone())).collect(),
             defaults: defaults_of(client),
-            is_whole: !client.config.values().any(|setting| matches!(setting.origin, Origin::Unknown(_))),
-            is_transactional: client.is_transactional,
+            is_whole: !client.config.values().any(|setting| matches!(setting.origin, Origin::Unknown(_) | Origin::Unseen)),
+            is_transactional: client.is_transactional && client.kind == ClientKind::Producer,
         }
     }
 }

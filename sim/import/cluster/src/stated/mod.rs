@@ -79,9 +79,9 @@ impl StatedCluster {
         load::add_scripted(&clients, &mut cluster);
         cluster.topics.extend(clients.topics.iter().map(|declared| declared.topic()));
         let family = match clients.all.first() {
-            Some(client) if client.library == Library::Librdkafka => Some(ClientFamily::Librdkafka),
+            Some(client) if client.library.is_librdkafka() => Some(ClientFamily::Librdkafka),
             // A file of properties alone does not show its library.
-            Some(_) if clients.has_application => Some(ClientFamily::Java),
+            Some(client) if clients.has_application && matches!(client.library, Library::Java | Library::Java4) => Some(ClientFamily::Java),
             _ => None,
         };
 

@@ -5,9 +5,12 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use trial_reports::{JunitCase, Reservation, SettingEdit};
 
-use super::words::{Total, total};
+use super::words::{Total, of_passes, total};
 use super::{Campaign, FailureGroup};
 use crate::CampaignError;
+
+/// The most clients, and the most duplicates, that an answer shows.
+const LINES_MAX: usize = 8;
 
 /// Leads from a scenario's settings to the files.
 pub trait Origins: fmt::Debug + Send + Sync {
@@ -29,7 +32,7 @@ pub struct FileAdvice {
     pub text: String,
 }
 
-/// A mistake with which a part of the design cannot start. It fails the campaign without a run.
+/// A mistake that fails the campaign without a run, such as one with which a part of the design cannot start.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Defect {
@@ -37,6 +40,9 @@ pub struct Defect {
     pub what: String,
     /// The changes that mend it.
     pub changes: Vec<FileAdvice>,
+    /// True if the runs were made without this mistake, which would have hidden all others.
+    #[serde(default)]
+    pub comes_last: bool,
 }
 
 /// The facts about an import that its verdict rests on.
@@ -52,6 +58,15 @@ pub struct ImportFacts {
     pub profiles: Vec<String>,
     /// The mistakes that no run can show.
     pub defects: Vec<Defect>,
+    /// A line for each client, with the sources of the settings that decide.
+    #[serde(default)]
+    pub sources: Vec<String>,
+    /// The duplicates that the project's tests have shown, and that the guarantee allows.
+    #[serde(default)]
+    pub duplicates: Vec<String>,
+    /// The command that tests the application's code; null without clients.
+    #[serde(default)]
+    pub code_test: Option<String>,
     /// Advice on what else to ask.
     pub hint: Option<String>,
 }
@@ -71,13 +86,33 @@ impl FileAdvice {
     }
 }
 
+impl Defect {
+    /// Joins the mistake and its changes.
+    pub fn in_one_line(&self) -> String {
+        Vec::from_iter([self.what.clone()].into_iter().chain(self.changes.iter().map(FileAdvice::to_string))).join(" ")
+    }
+}
+
 impl ImportFacts {
     pub(super) fn totals(&self, has_failed: bool) -> Vec<Total<'_>> {
         let mut totals = Vec::from_iter(self.profiles.iter().map(|it| total("profile", it.clone(), None)));
+        totals.extend(few_lines(&self.duplicates).into_iter().map(|line| total("duplicate", line, None)));
+        totals.extend(few_lines(&self.sources).into_iter().map(|line| of_passes("settings", line, None)));
         totals.extend((!self.assumed.is_empty()).then(|| total("assumed", self.assumed.join("; "), None)));
         totals.extend(self.hint.iter().filter(|_| has_failed).map(|it| total("hint", it.clone(), None)));
+        if let Some(command) = self.code_test.as_ref().filter(|_| !has_failed) {
+            totals.push(total("your code", "is not covered by this; to test it, run".to_owned(), Some(command)));
+        }
         totals
     }
+}
+
+fn few_lines(all: &[String]) -> Vec<String> {
+    let mut lines = all[..all.len().min(LINES_MAX)].to_vec();
+    if all.len() > LINES_MAX {
+        lines.push(format!("and {} more, which campaign.json lists", all.len() - LINES_MAX));
+    }
+    lines
 }
 
 impl FailureGroup {
@@ -123,7 +158,7 @@ impl Campaign {
 
     /// Makes the facts a part of the verdict. Call it once the runs are finished.
     pub(super) fn take_facts(&mut self, facts: ImportFacts) -> Result<(), CampaignError> {
-        for Defect { what, changes } in &facts.defects {
+        for Defect { what, changes, .. } in &facts.defects {
             let lines =
                 Vec::from_iter([what.clone()].into_iter().chain(changes.iter().map(FileAdvice::to_string)));
             let case = JunitCase::aborted(what.clone(), &self.summary.scenario, "", &lines.join("\n"));

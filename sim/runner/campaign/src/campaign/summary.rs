@@ -232,6 +232,12 @@ impl CampaignSummary {
         self.import.as_ref().map_or(&[], |it| &it.defects)
     }
 
+    /// Splits those mistakes into the ones to tell before the failures of the runs, and the ones to tell after them.
+    pub fn defects_in_order(&self) -> (Vec<&super::Defect>, Vec<&super::Defect>) {
+        let has_others = !self.groups.is_empty() || self.defects().iter().any(|it| !it.comes_last);
+        self.defects().iter().partition(|it| !(it.comes_last && has_others))
+    }
+
     pub(super) fn new(scenario: String, tolerance: Tolerance) -> CampaignSummary {
         CampaignSummary { schema: SCHEMA, scenario, tolerance, ..CampaignSummary::default() }
     }

@@ -53,6 +53,7 @@ final class ClientReports {
         line.put("tag", tag("".equals(clientId) && LAST_CLIENT_ID.get() != null ? LAST_CLIENT_ID.get() : clientId));
         line.put("kind", kind);
         line.put("library", "java");
+        line.put("folder", System.getProperty("user.dir"));
         line.put("settings", listed(values));
         line.put("given", listedNames().stream().filter(originals::containsKey).collect(Collectors.toList()));
 

@@ -6,7 +6,7 @@ use trial_wire::{ResponseKind, TopicName, Uuid};
 
 /// The topics that clients have learned of.
 #[derive(Default)]
-pub(super) struct TopicNames(SortedMap<Uuid, TopicName>);
+pub(crate) struct TopicNames(SortedMap<Uuid, TopicName>);
 
 impl TopicNames {
     pub fn learn(&mut self, response: &ResponseKind) {

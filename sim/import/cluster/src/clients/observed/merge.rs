@@ -1,0 +1,408 @@
+//! Puts the clients that were seen to run in place of those that the files and the code only suggest.
+//!
+//! Each observed client is paired with the one that is built at its place, or has its topics. Then each setting that decides
+//! gets the value that production has:
+//!
+//! - The files of a framework are exact, and the tests may have their own. So the files win.
+//! - A value that the code or the files state wins if the tests have only replaced it, or if it is less safe.
+//! - A value that only the tests state, or that production contradicts, is unknown, and a pass is inconclusive.
+//! - Any other value is the one that was seen. So is any value from production's log, unless the files have become less safe.
+
+use std::path::Path;
+
+use trial_client::properties::ClientKind;
+use trial_import_inputs::files::shown;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{FILE_NAME, Library, Observed, Owner};
+use crate::Place;
+use crate::clients::client::{AUTO_COMMIT, Client, InForce, Offsets, Origin, STORE, Spelling, is_safety, is_valid, risk, safety_names};
+use crate::clients::settings::Setting;
+use crate::clients::tree::{Module, Tree, small_text};
+use crate::clients::values::Stated;
+use crate::clients::{Clients, role};
+use crate::notes::Gap;
+
+/// The repository, as far as a merge needs it.
+pub(in crate::clients) struct Evidence<'a> {
+    pub tree: &'a Tree,
+    /// The folder at which the paths of a description start.
+    pub root: &'a Path,
+    /// The lines of production that give a deciding setting a value.
+    pub stated: &'a [Stated],
+    pub observed: &'a [Observed],
+}
+
+/// One observed client, with all that is known beside it.
+struct Pairing<'a> {
+    evidence: &'a Evidence<'a>,
+    seen: &'a Observed,
+    built_at: Vec<Place>,
+    module: Option<&'a Module>,
+}
+
+/// A client that has taken an observation.
+struct Merged {
+    /// The index of the client that it replaces.
+    partner: Option<usize>,
+    client: Client,
+    /// The phrases for the values that stay unknown. Each can follow "assumed".
+    doubts: Vec<String>,
+}
+
+impl Evidence<'_> {
+    fn place(&self, inner: &str, line: usize) -> Place {
+        Place::new(&shown(&self.root.join(inner)), line)
+    }
+
+    fn pairing<'a>(&'a self, seen: &'a Observed) -> Pairing<'a> {
+        let built_at = Vec::from_iter(seen.built_at.iter().map(|it| self.place(&it.file, it.line)));
+        let inner = seen.listener.as_ref().or(seen.built_at.first().map(|it| &it.file)).or(seen.folder.as_ref());
+        let around = |path: &String| {
+            let path = self.root.join(path);
+            self.tree.modules.iter().filter(|it| path.starts_with(&it.folder)).max_by_key(|it| it.folder.as_os_str().len())
+        };
+        Pairing { evidence: self, seen, built_at, module: inner.and_then(around) }
+    }
+
+    /// Hashes what may decide a client's settings and is not read exactly: its code, stated values, and the libraries' versions.
+    pub fn digest(&self, seen: &Observed, clients: &Clients) -> String {
+        let Pairing { built_at, module, .. } = self.pairing(seen);
+        let modules = Vec::from_iter(self.tree.modules.iter().filter(|it| module.is_none_or(|own| own.folder == it.folder)));
+        let is_near = |file: &str| module.is_none_or(|it| Path::new(file).starts_with(it.folder.strip_prefix(".").unwrap_or(&it.folder)));
+
+        let open = clients.all.iter().filter(|it| built_at.is_empty() && it.kind == seen.kind.kind()).filter_map(|it| it.unseen_at.as_ref());
+        let signs = clients.signs.iter().filter(|_| built_at.is_empty()).map(|(_, sign)| &sign.place);
+        let mut text = String::new();
+        for place in built_at.iter().chain(open).chain(signs).filter(|it| built_at.contains(it) || is_near(&it.file)) {
+            text.extend(small_text(Path::new(&place.file)).lines().map(|line| format!("{}\n", line.trim_end())));
+        }
+        for Stated { name, value, .. } in self.stated.iter().filter(|it| is_near(&it.place.file) && !clients.is_read_exactly(&it.place)) {
+            text += &format!("{name}={value:?}\n");
+        }
+        for module in modules {
+            let lines = module.build.lines().chain(module.parent_builds.lines());
+            text.extend(lines.filter(|line| ["kafka", "sarama", "franz"].iter().any(|it| line.contains(it))).map(str::trim));
+        }
+        format!("{:016x}", xxh3_64(text.as_bytes()))
+    }
+}
+
+impl Clients {
+    /// Replaces the clients that were observed, and notes those that were not.
+    pub(in crate::clients) fn take_observed(&mut self, evidence: &Evidence<'_>) {
+        let mut all: Vec<Merged> = Vec::new();
+        let mut has_changed = false;
+        for seen in evidence.observed {
+            let pairing = evidence.pairing(seen);
+            let partners = pairing.partners(&self.all, &all);
+            let is_exact = !partners.is_empty() && partners.iter().all(|it| self.all[*it].unseen_at.is_none());
+            if seen.log.is_none() && !is_exact && seen.digest != evidence.digest(seen, self) {
+                has_changed = true;
+            } else if !partners.is_empty() {
+                all.extend(partners.into_iter().map(|index| pairing.merged(Some(index), self)));
+            } else if pairing.stands_alone(self) {
+                all.push(pairing.merged(None, self));
+            }
+        }
+
+        // A test that passes its own values says nothing against another that has seen production's.
+        let settled = Vec::from_iter(all.iter().filter(|it| it.doubts.is_empty()).filter_map(|it| it.partner));
+        all.retain(|it| it.doubts.is_empty() || it.partner.is_none_or(|index| !settled.contains(&index)));
+        self.replace_with(all, evidence);
+
+        if has_changed {
+            let note = format!("the code or the settings of a client have changed since {FILE_NAME} was written; run `{}` again", self.command);
+            self.notes.add(Gap::Setting, note);
+        }
+    }
+
+    fn replace_with(&mut self, all: Vec<Merged>, evidence: &Evidence<'_>) {
+        let has_tests = evidence.observed.iter().any(|it| it.log.is_none()) || evidence.observed.is_empty();
+        let (lacking, remedy) = if has_tests { ("the tests never used", "add a test that does") } else { ("the log does not show", "add the log of its start") };
+        for (index, mut client) in std::mem::take(&mut self.all).into_iter().enumerate() {
+            if all.iter().any(|it| it.partner == Some(index)) {
+                continue;
+            }
+
+            let place = client.place();
+            self.notes.add(Gap::Client, format!("{lacking} the {} of {place} as it is now; {remedy}", role(client.kind)));
+            client.unseen_at = None;
+            self.all.push(client);
+        }
+
+        let alone = Vec::from_iter(all.iter().filter(|it| it.partner.is_none()).map(|it| &it.client));
+        self.signs.retain(|(owner, sign)| {
+            let has = |kind: Option<&ClientKind>| all.iter().any(|it| it.client.owner == *owner && kind.is_none_or(|kind| it.client.kind == *kind));
+            let is_seen = if sign.kinds.is_empty() { has(None) } else { alone.iter().any(|it| it.owner == *owner) };
+            !(is_seen && sign.kinds.iter().all(|kind| has(Some(kind))))
+        });
+
+        for Merged { client, doubts, .. } in all {
+            doubts.into_iter().for_each(|doubt| self.assume(Gap::Setting, doubt));
+            let taken = client.config.values().filter_map(|it| if let Origin::Set(setting) = &it.origin { Some(&setting.place) } else { None });
+            self.understood.extend(taken.cloned());
+            // A line with this very value is explained, even if Trial cannot say that it is the one which counts.
+            let explained = evidence.stated.iter().filter(|it| it.value.is_some() && client.value(it.name) == it.value);
+            self.understood.extend(explained.map(|it| it.place.clone()));
+
+            if !self.all.iter().any(|known| known.is_like(&client)) {
+                self.has_application = true;
+                self.add(client);
+            }
+        }
+    }
+}
+
+impl Pairing<'_> {
+    /// Finds the clients of the files that this one is. `merged` has those that are taken.
+    fn partners(&self, clients: &[Client], merged: &[Merged]) -> Vec<usize> {
+        let seen = self.seen;
+        let among = |is_meant: &dyn Fn(&Client) -> bool| {
+            Vec::from_iter((0..clients.len()).filter(|at| clients[*at].kind == seen.kind.kind() && is_meant(&clients[*at])))
+        };
+        let is_in_module = |it: &Client| self.module.is_none_or(|module| module.name == it.owner);
+        let nearest = self.built_at.iter().find_map(|own| {
+            let places = clients.iter().filter(|it| it.kind == seen.kind.kind()).filter_map(|it| it.built_at.as_ref());
+            places.filter(|it| it.file == own.file).min_by_key(|it| it.line.abs_diff(own.line))
+        });
+
+        let mut candidates = Vec::new();
+        if let Some(listener) = &seen.listener {
+            let file = self.evidence.place(listener, 1).file;
+            candidates = among(&|it| it.listens_at.as_ref().is_some_and(|own| own.file == file));
+        }
+        if candidates.is_empty() && nearest.is_some() {
+            candidates = among(&|it| it.built_at.as_ref() == nearest);
+        } else if candidates.is_empty() && (seen.given.is_none() || seen.log.is_some()) {
+            candidates = among(&|it| it.library.may_be(seen.library));
+        } else if candidates.is_empty() && (self.built_at.is_empty() || seen.from_spring_boot) {
+            candidates = among(&|it| it.built_at.is_none() && is_in_module(it));
+        }
+
+        let narrowed = |is_meant: &dyn Fn(&Client) -> bool| {
+            Some(Vec::from_iter(candidates.iter().copied().filter(|at| is_meant(&clients[*at])))).filter(|it| !it.is_empty())
+        };
+        let shares_topic = |it: &Client| it.topics.iter().any(|topic| seen.topics.contains(topic));
+        let shares_group = |it: &Client| it.group.is_some() && it.group == seen.group;
+        let mut fitting = narrowed(&|it| shares_topic(it) && shares_group(it))
+            .or_else(|| narrowed(&shares_topic))
+            .or_else(|| narrowed(&shares_group))
+            .unwrap_or(candidates.clone());
+
+        // One factory serves all producers of a framework. Any other client shows only itself.
+        let is_shared = |at: &usize| clients[*at].kind == ClientKind::Producer && clients[*at].spelling == Spelling::SpringBoot;
+        if nearest.is_some() && seen.listener.is_none() {
+            return fitting;
+        }
+        if fitting.iter().all(is_shared) && self.module.is_some() {
+            return candidates.into_iter().filter(is_shared).collect();
+        }
+        let first_free = fitting.iter().position(|at| merged.iter().all(|it| it.partner != Some(*at)));
+        fitting.rotate_left(first_free.unwrap_or(0));
+        fitting.truncate(1);
+        fitting
+    }
+
+    /// Returns true if it counts although no file or code suggests it.
+    fn stands_alone(&self, clients: &Clients) -> bool {
+        let has_sign = clients.signs.iter().any(|(owner, _)| self.module.is_none_or(|it| it.name == *owner));
+        let has_worked = !self.seen.topics.is_empty() || self.seen.log.is_some();
+        has_worked && (self.seen.owner == Owner::Application || has_sign)
+    }
+
+    fn merged(&self, partner: Option<usize>, clients: &Clients) -> Merged {
+        let seen = self.seen;
+        let suggested = partner.map(|index| &clients.all[index]);
+        let is_exact = suggested.is_some_and(|it| it.unseen_at.is_none());
+        let mut client = match suggested {
+            Some(exact) if is_exact => exact.clone(),
+            _ => self.start(suggested, clients),
+        };
+        if client.topics.is_empty() {
+            client.topics = seen.topics.iter().cloned().collect();
+        }
+        client.group = client.group.or(seen.group.clone());
+        if !is_exact || client.kind == ClientKind::Consumer || seen.log.is_some() {
+            client.is_transactional |= seen.transactional;
+        }
+
+        let mut merged = Merged { partner, client, doubts: Vec::new() };
+        for (name, value) in seen.settings.iter().filter(|(name, _)| !is_safety(name)) {
+            let is_set = merged.client.config.get(name).is_some_and(|it| matches!(it.origin, Origin::Set(_)));
+            if let Some((name, value)) = merged.client.translated(name, value)
+                && is_valid(&name, &value)
+                && (!is_set && !is_exact || seen.log.is_some())
+            {
+                merged.client.config.insert(name.clone(), self.as_seen(&name, &value));
+                merged.client.is_partial = true;
+            }
+        }
+        for name in safety_names(merged.client.kind) {
+            if is_exact {
+                self.correct(name, &mut merged.client);
+            } else if let Err(why) = self.settle(name, suggested, &mut merged.client) {
+                merged.client.make_unseen(name);
+                let value = merged.client.value(name).unwrap_or_default();
+                merged.doubts.push(format!("{name}={value} for the {} of {}, since {why}", role(merged.client.kind), merged.client.home));
+            }
+        }
+
+        if merged.client.library == Library::Aiokafka {
+            merged.client.commit_ahead();
+        }
+        if seen.owner == Owner::Unknown && !is_exact {
+            merged.doubts.push(format!(
+                "that a {} of the tests' run is the application's, though the tests build one too (in {FILE_NAME}, delete \
+                 their clients, and give the others owner = \"application\")",
+                role(merged.client.kind)
+            ));
+        }
+        merged
+    }
+
+    /// Starts a client whose settings only the observation shows.
+    fn start(&self, suggested: Option<&Client>, clients: &Clients) -> Client {
+        let seen = self.seen;
+        let kind = seen.kind.kind();
+        let sign = clients.signs.iter().find(|(owner, _)| self.module.is_none_or(|it| it.name == *owner));
+        let owner = suggested.map(|it| &it.owner).or(self.module.map(|it| &it.name)).or(sign.map(|(owner, _)| owner));
+        let owner = owner.map_or("the application", String::as_str);
+
+        let of_boot = clients.of_boot.iter().find(|it| seen.from_spring_boot && it.owner == owner && it.kind == kind);
+        let mut client = of_boot.cloned().unwrap_or_else(|| {
+            let places = [self.built_at.first(), suggested.map(|it| &it.home), sign.map(|(_, it)| &it.place), seen.log.as_ref()];
+            let home = places.into_iter().flatten().next().cloned().unwrap_or(self.evidence.place(FILE_NAME, 1));
+            let spelling = suggested.map(|it| &it.spelling).filter(|it| **it == Spelling::DotNet);
+            let mut client = Client::new(owner, kind, home, spelling.cloned().unwrap_or(Spelling::Code));
+            let library = suggested.map(|it| it.library).filter(|_| seen.library == Library::Other);
+            client.default_to_library(library.unwrap_or(seen.library), None);
+            client
+        });
+
+        client.is_partial = true;
+        client.is_transactional = false;
+        client.built_at = self.built_at.first().cloned();
+        if let Some(suggested) = suggested {
+            client.topics.clone_from(&suggested.topics);
+            client.group.clone_from(&suggested.group);
+            client.link.clone_from(&suggested.link);
+            client.count = suggested.count;
+            client.offsets = suggested.offsets;
+        }
+        // Without a group, the position is the code's own affair.
+        if kind == ClientKind::Consumer && seen.group.is_none() {
+            client.offsets = Offsets::Anonymous;
+        }
+        client
+    }
+
+    fn as_seen(&self, name: &str, value: &str) -> InForce {
+        let origin = Origin::Seen { log: self.seen.log.clone(), is_given: self.is_given(name) };
+        InForce { value: value.to_owned(), origin }
+    }
+
+    fn is_given(&self, name: &str) -> bool {
+        self.seen.given.as_ref().is_none_or(|given| given.contains(name))
+    }
+
+    /// Overrules an exact reading of the files where the client has shown that something else decides.
+    fn correct(&self, name: &str, client: &mut Client) {
+        let seen = self.seen;
+        let Some(value) = seen.settings.get(name).filter(|it| client.effective(name) != Some(it)) else { return };
+        let origin = client.config.get(name).map(|it| &it.origin);
+        let is_less_safe = risk(name, value) > client.effective(name).and_then(|own| risk(name, own));
+
+        let overrules = if seen.log.is_some() {
+            is_less_safe || !matches!(origin, Some(Origin::Set(_)))
+        } else if seen.also_in_tests.contains(name) || seen.owner == Owner::Unknown {
+            false
+        } else if seen.from_spring_boot && client.spelling == Spelling::SpringBoot && self.is_given(name) {
+            // Something has changed Spring Boot's map, such as a starter of the company's.
+            is_less_safe || name != AUTO_COMMIT
+        } else {
+            is_less_safe && matches!(origin, None | Some(Origin::Default(_)))
+        };
+        if overrules {
+            client.config.insert(name.to_owned(), self.as_seen(name, value));
+            client.is_partial = true;
+        }
+    }
+
+    /// Gives a setting of a client that code builds its value in production, or says why that is unknown.
+    fn settle(&self, name: &str, suggested: Option<&Client>, client: &mut Client) -> Result<(), String> {
+        let seen = self.seen;
+        let is_of_boot = client.spelling == Spelling::SpringBoot && !self.is_given(name);
+        let is_of_files = client.config.get(name).is_some_and(|it| matches!(it.origin, Origin::Set(_) | Origin::Unknown(_)));
+        let in_code = suggested.iter().flat_map(|it| &it.stated).filter(|(own, _)| own == name).map(|(_, it)| it);
+        let (variables, mut stated): (Vec<&InForce>, Vec<&InForce>) = in_code.partition(|it| matches!(it.origin, Origin::Unknown(_)));
+        let is_on_stack = |it: &&InForce| matches!(&it.origin, Origin::Set(own) if self.built_at.iter().any(|place| place.file == own.place.file));
+        if stated.iter().any(is_on_stack) {
+            stated.retain(is_on_stack);
+        }
+
+        if let Some(variable) = variables.first().filter(|_| seen.log.is_none() && stated.is_empty()) {
+            client.config.insert(name.to_owned(), InForce::clone(variable));
+            return Ok(());
+        }
+        if is_of_boot && (is_of_files || !seen.settings.contains_key(name)) && stated.is_empty() {
+            return Ok(());
+        }
+        let knows_defaults = seen.given.is_some() && (seen.library.is_librdkafka() || is_of_boot);
+        let default = client.effective(name).filter(|_| knows_defaults).map(str::to_owned);
+        let Some(value) = seen.settings.get(name).cloned().or(default) else {
+            // Only librdkafka's offsets depend on a setting that no request shows. The other libraries leave that to the code.
+            let is_needed = match name {
+                STORE => client.library == Library::Librdkafka && seen.settings.get(AUTO_COMMIT).is_none_or(|it| it == "true"),
+                _ => name != AUTO_COMMIT && client.is_judged(),
+            };
+            let hint = if client.library == Library::Librdkafka { " (a log with debug=conf does)" } else { "" };
+            return if is_needed { Err(format!("its requests did not show that{hint}")) } else { Ok(()) };
+        };
+
+        let in_force = self.in_production(name, &value, stated)?;
+        if seen.settings.contains_key(name) || !matches!(in_force.origin, Origin::Seen { .. }) {
+            client.config.insert(name.to_owned(), in_force);
+        }
+        Ok(())
+    }
+
+    /// Weighs the `value` that was seen against those that the client's own code has `stated`, and against all other lines.
+    fn in_production(&self, name: &str, value: &str, mut stated: Vec<&InForce>) -> Result<InForce, String> {
+        let seen = self.seen;
+        let is_given = self.is_given(name);
+        if let Some(same) = stated.iter().find(|it| is_given && it.value == value) {
+            return Ok(InForce::clone(same));
+        }
+
+        // A value that another client has is not this one's.
+        let is_explained = |other: &str| self.evidence.observed.iter().any(|it| it.settings.get(name).is_some_and(|own| own == other));
+        stated.retain(|it| it.value != value && !is_explained(&it.value));
+        let is_of_tests = is_given && seen.also_in_tests.contains(name);
+        if let Some(worst) = stated.into_iter().max_by_key(|it| risk(name, &it.value)) {
+            return match &worst.origin {
+                _ if is_of_tests || risk(name, &worst.value) > risk(name, value) => Ok(worst.clone()),
+                Origin::Set(own) if seen.log.is_none() => Err(format!("it ran with {value}, but {} has {}", own.place, worst.value)),
+                _ => Ok(self.as_seen(name, value)),
+            };
+        }
+
+        let lines = self.evidence.stated.iter().filter(|it| it.name == name);
+        let (same, others): (Vec<&Stated>, Vec<&Stated>) = lines.partition(|it| it.value == Some(value));
+        let contrary = others.iter().find(|it| it.value.is_some_and(|own| !is_explained(own)));
+        let is_risky = risk(name, value).is_some();
+        match (&same[..], contrary) {
+            _ if seen.log.is_some() => Ok(self.as_seen(name, value)),
+            _ if seen.owner == Owner::Unknown && is_risky => Err(format!("the one with {value} may be a test's own")),
+            ([], _) if is_of_tests => Err(format!("only the tests have {value}, and no line of production sets it")),
+            ([], Some(line)) if is_risky && seen.called_by_test => {
+                Err(format!("a test ran it with {value}, but production may give it the value of {}", line.place))
+            }
+            ([only], _) if seen.given.is_some() && is_given => {
+                let setting = Setting { key: only.key.clone(), value: value.to_owned(), place: only.place.clone() };
+                Ok(InForce { value: value.to_owned(), origin: Origin::Set(setting) })
+            }
+            _ => Ok(self.as_seen(name, value)),
+        }
+    }
+}
