@@ -9,6 +9,7 @@ use trial_commands::input::{Kind, Named};
 use trial_import::{Advice, Design, ImportOptions, Imported, Question};
 use trial_node::Promise;
 use trial_reports::SettingEdit;
+use trial_serve::Duplicate;
 use trial_sorted::SortedMap;
 
 use crate::import_notes::{print_import, print_notes};
@@ -52,12 +53,15 @@ pub fn design_of(paths: &[PathBuf], flags: &FileArgs, asked: Asked) -> Result<Im
         ..ImportFacts::default()
     };
     if let Some(observation) = observation {
+        // The tests may have settings of their own. The runs judge production's retries, and its files show its transactions.
         let forbids_duplicates = matches!(asked.promise, Some(Promise::ExactlyOnce | Promise::AtMostOnce));
-        if forbids_duplicates || observation.fails_on_duplicates {
-            let defect = |what| Defect { what, changes: Vec::new(), comes_last: false };
-            facts.defects.extend(observation.duplicates.into_iter().map(defect));
-        } else {
-            facts.duplicates = observation.duplicates;
+        for Duplicate { what, is_retry } in observation.duplicates {
+            let is_possible = is_retry || !origins.commits_only_in_transactions();
+            if observation.fails_on_duplicates || (forbids_duplicates && is_possible && !is_retry) {
+                facts.defects.push(Defect { what, changes: Vec::new(), comes_last: false });
+            } else if is_possible {
+                facts.duplicates.push(what);
+            }
         }
     }
 

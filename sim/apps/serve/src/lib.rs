@@ -87,7 +87,7 @@ pub use lifetime::Lifetime;
 pub use limits::Limits;
 pub use listener::ListenerState;
 pub use metrics::{Scrape, TargetLabels};
-pub use observer::{Sender, Sighting};
+pub use observer::{Duplicate, Sender, Sighting};
 pub use peers::{BrokerListeners, CertificateLogin};
 pub use served::ServedRun;
 pub use server::{BoundListener, BoundPlan, ListenError, Server, Stop};

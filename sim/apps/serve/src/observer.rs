@@ -36,8 +36,17 @@ pub enum Sighting {
         /// False if it began at the end of the log.
         is_earliest: bool,
     },
-    /// A test has shown a duplicate, which this sentence describes.
-    Duplicate(String),
+    /// A test has shown a duplicate.
+    Duplicate(Duplicate),
+}
+
+/// A record that the application wrote twice.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Duplicate {
+    /// The test, the record and the cure, in words.
+    pub what: String,
+    /// True if a producer's retry wrote it, and false if a consumer got its input again.
+    pub is_retry: bool,
 }
 
 /// A client, as far as its requests tell it from others.

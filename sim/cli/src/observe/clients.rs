@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use trial_import::observed::{Built, Library, Observed, Project, Role};
-use trial_serve::{Sender, Shown, Sighting, Software};
+use trial_serve::{Duplicate, Sender, Shown, Sighting, Software};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 
 /// The lines that one run of the tests has left.
@@ -13,7 +13,7 @@ use trial_sorted::{Sort, SortedMap, SortedSet};
 pub(super) struct Reports {
     built: Vec<Built>,
     requests: SortedMap<Sender, Requests>,
-    pub duplicates: Vec<String>,
+    pub duplicates: Vec<Duplicate>,
 }
 
 /// All that the clients with one tag or id have shown.
@@ -61,7 +61,7 @@ impl Reports {
             Sighting::Start { sender, group, is_earliest } => {
                 self.requests.entry(sender).or_default().starts.insert((group, is_earliest));
             }
-            Sighting::Duplicate(what) => self.duplicates.push(what),
+            Sighting::Duplicate(duplicate) => self.duplicates.push(duplicate),
         }
     }
 

@@ -21,6 +21,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use anyhow::{Context, Result, bail, ensure};
 use trial_app_test::{BOOTSTRAP_VARIABLES, with_brokers};
 use trial_commands::out::complain;
+use trial_commands::out::status::Status;
+use trial_serve::Duplicate;
 use trial_import::observed::{Observed, Project};
 
 use self::clients::Reports;
@@ -34,8 +36,7 @@ const USUAL_PORT: u16 = 9092;
 /// All that a run of the tests has shown.
 pub struct Observation {
     pub clients: Vec<Observed>,
-    /// A sentence for each.
-    pub duplicates: Vec<String>,
+    pub duplicates: Vec<Duplicate>,
     /// True if the user has asked for duplicates to fail.
     pub fails_on_duplicates: bool,
 }
@@ -95,6 +96,7 @@ fn run(project: &Project, root: &Path, words: &[String], duplicates: OsString) -
     }
 
     // Standard output is the answer's.
+    let _progress = Status::logged("running the tests");
     let mut command = Command::new(&words[0]);
     command.args(&words[1..]).current_dir(root).envs(variables).stdout(std::io::stderr());
     let status = command.status().with_context(|| format!("cannot start `{}` in {}", words[0], root.display()))?;

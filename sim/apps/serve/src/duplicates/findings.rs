@@ -5,12 +5,13 @@ use trial_sorted::SortedSet;
 use super::clients::Consumer;
 use super::story::{Worker, Write};
 use super::{Reply, Strictness};
+use crate::observer::Duplicate;
 
 /// A sentence for the user.
 #[derive(Debug, PartialEq)]
 pub(super) enum Finding {
     /// A duplicate of the application, with its cure.
-    Duplicate { test: String, what: String, cure: &'static str },
+    Duplicate { test: String, what: String, cure: &'static str, is_retry: bool },
     /// Something that was not checked, or that may be the test's own doing. It is told only once.
     Note(String),
 }
@@ -19,8 +20,8 @@ pub(super) enum Finding {
 pub(super) struct Answers {
     strictness: Strictness,
     told: SortedSet<String>,
-    /// The duplicates that were told, each in one line.
-    pub duplicates: Vec<String>,
+    /// The duplicates that were told.
+    pub duplicates: Vec<Duplicate>,
 }
 
 impl Finding {
@@ -43,6 +44,7 @@ impl Finding {
             test: test.to_owned(),
             what: format!("the response to {place} was lost, and {group} wrote it a second time."),
             cure: "Turn on idempotence in its producer.",
+            is_retry: true,
         }
     }
 }
@@ -57,9 +59,9 @@ impl Answers {
         let mut has_duplicate = false;
         for finding in findings {
             match finding {
-                Finding::Duplicate { test, what, cure } => {
+                Finding::Duplicate { test, what, cure, is_retry } => {
                     has_duplicate = true;
-                    self.duplicates.push(format!("{test}: {what} {cure}"));
+                    self.duplicates.push(Duplicate { what: format!("{test}: {what} {cure}"), is_retry });
                     lines.push(format!("{test}: {what}"));
                     let indent = Some(test.chars().count()).filter(|width| *width <= 30).unwrap_or(0) + 2;
                     lines.push(format!("{:indent$}{cure}", ""));

@@ -150,6 +150,7 @@ impl Redelivery {
             test: test.to_owned(),
             what: format!("{delivered} to {group} again, and it {wrote}{more}."),
             cure: if self.has_transaction { "Commit the offsets in its transaction." } else { "Deduplicate by key, or use a transaction." },
+            is_retry: false,
         })
     }
 }

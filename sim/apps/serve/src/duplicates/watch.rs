@@ -9,6 +9,7 @@ use super::clients::Clients;
 use super::ending::Ending;
 use super::findings::{Answers, Finding};
 use crate::names::TopicNames;
+use crate::observer::Duplicate;
 use super::redelivery::{Overdue, Redelivery};
 use super::rewind::Rewinds;
 use super::story::Story;
@@ -93,7 +94,7 @@ impl TestWatch {
     }
 
     /// Returns the duplicates that it has found since the last call.
-    pub fn take_duplicates(&mut self) -> Vec<String> {
+    pub fn take_duplicates(&mut self) -> Vec<Duplicate> {
         std::mem::take(&mut self.answers.duplicates)
     }
 

@@ -139,6 +139,8 @@ pub(crate) struct Clients {
     untaken: SortedSet<(String, String)>,
     /// The settings files that gave a client, each with its format and the lines of its settings.
     files: SortedMap<PathBuf, (&'static str, Vec<Place>)>,
+    /// The descriptions and logs that gave clients, each with its format and their number.
+    observations: SortedMap<PathBuf, (&'static str, usize)>,
     understood: SortedSet<Place>,
     /// The settings in force that have an application's own names. Its code may hand them to a client.
     own_settings: SortedSet<Place>,
@@ -222,11 +224,10 @@ impl Clients {
         if let Some(fresh) = &mut all {
             fresh.iter_mut().for_each(|it| it.digest = evidence.digest(it, self));
             self.description = Some(observed::written(fresh.clone()));
-        } else if let Some(path) = &kept {
-            all = Some(observed::read(path)?);
-        }
-        if let Some(path) = kept {
-            self.files.insert(path, ("a description of clients", Vec::new()));
+        } else if let Some(path) = kept {
+            let described = observed::read(&path)?;
+            self.observations.insert(path, ("a description of clients", described.len()));
+            all = Some(described);
         }
 
         // To any other command, a log tells an incident.
@@ -234,7 +235,7 @@ impl Clients {
         for path in paths.iter().filter(is_log).filter(|it| !it.ends_with(observed::FILE_NAME)) {
             let dumps = observed::logs::read(path)?;
             if !dumps.is_empty() {
-                self.files.insert(path.clone(), ("a log with clients' settings", Vec::new()));
+                self.observations.insert(path.clone(), ("a log with clients' settings", dumps.len()));
                 all.get_or_insert_default().extend(dumps);
             }
         }
@@ -479,7 +480,7 @@ impl Clients {
 
     /// Returns true for a file that has given a client, and so describes no server.
     pub fn has_file(&self, path: &PathBuf) -> bool {
-        self.files.contains_key(path)
+        self.files.contains_key(path) || self.observations.contains_key(path) || path.ends_with(observed::FILE_NAME)
     }
 
     pub fn accounts(&self) -> Vec<FileAccount> {
@@ -490,7 +491,8 @@ impl Clients {
                 places.iter().filter(|it| self.understood.contains(*it) || of_topics.contains(it)).count();
             FileAccount::new(shown(path), format, places.len(), "setting").understanding(understood)
         };
-        self.files.iter().map(account).collect()
+        let observations = self.observations.iter().map(|(path, (format, count))| FileAccount::new(shown(path), format, *count, "client").understanding(*count));
+        self.files.iter().map(account).chain(observations).collect()
     }
 
     /// Counts the clients, as in `2 producers, 1 consumer`.

@@ -139,6 +139,11 @@ impl Origins {
         })
     }
 
+    /// Returns true if each consumer's offsets are committed in a transaction.
+    pub fn commits_only_in_transactions(&self) -> bool {
+        self.clients.iter().all(|it| it.kind == ClientKind::Producer || it.is_transactional)
+    }
+
     /// Returns the command that tests an application's code.
     pub fn code_test(&self) -> Option<String> {
         let first = self.clients.iter().find(|it| it.kind == ClientKind::Consumer).or(self.clients.first())?;

@@ -20,7 +20,7 @@ use trial_client::properties::ClientKind;
 use trial_import_inputs::files::{self, shown};
 use trial_sorted::{SortedMap, SortedSet};
 
-use super::client::plain_value;
+use super::client::{ACKS, plain_value};
 use crate::{ImportError, Place};
 
 pub(super) use self::merge::Evidence;
@@ -158,8 +158,14 @@ impl Observed {
 
     /// Takes a setting that its requests have in so many words. With Spring Boot, production's files tell it.
     pub fn observe(&mut self, name: &str, value: &str) {
-        if !self.from_spring_boot {
-            self.set(name, value);
+        if self.from_spring_boot {
+            return;
+        }
+
+        self.set(name, value);
+        // KafkaJS takes it with each send, which its adapter does not watch.
+        if self.library == Library::Kafkajs && name == ACKS && self.settings[name] != "all" {
+            self.given.iter_mut().for_each(|given| _ = given.insert(name.to_owned()));
         }
     }
 
