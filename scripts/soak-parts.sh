@@ -20,6 +20,7 @@ history         from the history of three real brokers, trial size predicts thei
 kubernetes      campaigns and benchmarks under a real API server and Job controller, with a stand-in for the kubelet
 compose         imports agree with docker compose config, and clients in other network namespaces reach the override of trial compose
 precedence      trial import ranks the settings files of 1,000 random projects as Spring Boot and Quarkus do
+projects        trial campaign observes the clients of ten sound projects and passes them, and fails a mistake in each
 apps            trial test must pass each example application, and fail each of its mistakes
 shelf           trial test must pass ten well-known programs with the settings for their guarantees, and fail them without
 client-bugs     the search of trial test finds real bugs in old releases of five clients, and passes their fixes (about four hours)
@@ -191,6 +192,11 @@ part_precedence() {
   tools python java
   # The Rust tests have seed 1.
   scripts/real/precedence/compare --seed 2 --count "$(amount 1000 100)"
+}
+
+part_projects() {
+  tools python java go node
+  sampled scripts/real/projects -- boot-factory kafka-python kafkajs
 }
 
 part_apps() {

@@ -41,8 +41,13 @@ pub fn design_of(paths: &[PathBuf], flags: &FileArgs, asked: Asked) -> Result<Im
     let imported = import(paths, &options_for(&paths[0], options))?;
     print_import(&imported, true);
 
-    let Design { made_up, unknown, profiles, defects, sources, description, brokers, origins } = imported.design;
-    let defect = |it: trial_import::Defect| Defect { what: it.what, changes: in_files(it.changes), comes_last: it.comes_last };
+    let Design { made_up, unknown, profiles, defects, sources, description, brokers, origins } =
+        imported.design;
+    let defect = |it: trial_import::Defect| Defect {
+        what: it.what,
+        changes: in_files(it.changes),
+        comes_last: it.comes_last,
+    };
     let mut facts = ImportFacts {
         assumed: made_up,
         unknown,

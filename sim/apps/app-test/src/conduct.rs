@@ -6,8 +6,7 @@ use trial_serve::{Shown, Software};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
 use trial_wire::messages::{
-    FetchRequest, ListOffsetsRequest, OffsetFetchResponse, ProduceRequest,
-    ShareFetchResponse,
+    FetchRequest, ListOffsetsRequest, OffsetFetchResponse, ProduceRequest, ShareFetchResponse,
 };
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 use trial_world::pushback::for_each_error;
@@ -426,7 +425,9 @@ impl Conduct {
             Shown::AskedForOffsets { group, topic } if !self.tables.contains(&topic) => {
                 self.groups.entry(topic).or_insert(group);
             }
-            Shown::TransactionTimeout(ms) => self.transaction_timeout = self.transaction_timeout.max(timeout(ms)),
+            Shown::TransactionTimeout(ms) => {
+                self.transaction_timeout = self.transaction_timeout.max(timeout(ms))
+            }
             Shown::AskedForOffsets { .. } | Shown::OffsetsInTransaction(_) => {}
         }
     }

@@ -186,7 +186,8 @@ impl Observer {
         for topic in &response.topics {
             for it in topic.partitions.iter().filter(|it| it.error_code == 0) {
                 let partition = self.names.partition(&topic.name, Uuid::nil(), it.partition_index);
-                let timestamp = asked.iter().find(|(own, _)| *own == partition).map(|(_, timestamp)| *timestamp);
+                let timestamp =
+                    asked.iter().find(|(own, _)| *own == partition).map(|(_, timestamp)| *timestamp);
                 let Some(search) = self.searches.get_mut(&(sender.clone(), partition)) else { continue };
                 match timestamp {
                     Some(EARLIEST) => search.earliest = Some(it.offset),

@@ -99,7 +99,9 @@ impl Shown {
             RequestKind::InitProducerId(init) if init.transactional_id.is_some() => {
                 vec![Shown::TransactionTimeout(init.transaction_timeout_ms)]
             }
-            RequestKind::TxnOffsetCommit(commit) => vec![Shown::OffsetsInTransaction(commit.group_id.to_string())],
+            RequestKind::TxnOffsetCommit(commit) => {
+                vec![Shown::OffsetsInTransaction(commit.group_id.to_string())]
+            }
             _ => Vec::new(),
         }
     }
@@ -140,7 +142,8 @@ fn offsets_asked_for(request: &OffsetFetchRequest, name: TopicNamer<'_>) -> Vec<
     });
 
     let all = single.chain(batched);
-    all.map(|(group, topic, id)| Shown::AskedForOffsets { group: group.to_string(), topic: name(topic, id) }).collect()
+    all.map(|(group, topic, id)| Shown::AskedForOffsets { group: group.to_string(), topic: name(topic, id) })
+        .collect()
 }
 
 /// Reads the topics in a consumer's metadata. In all versions, they follow the version's number.

@@ -62,7 +62,9 @@ mod tests {
         unpack(folder.path()).unwrap();
 
         let swap = Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins/swap");
-        for (from, to) in [("python/trial_swap", "python/trial_swap"), ("node/src", "node_modules/trial-swap/src")] {
+        for (from, to) in
+            [("python/trial_swap", "python/trial_swap"), ("node/src", "node_modules/trial-swap/src")]
+        {
             for entry in fs::read_dir(swap.join(from)).unwrap().flatten().filter(|it| it.path().is_file()) {
                 assert!(folder.path().join(to).join(entry.file_name()).exists(), "{entry:?} is missing");
             }

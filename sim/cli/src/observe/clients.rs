@@ -57,7 +57,9 @@ impl Reports {
 
     fn add_sighting(&mut self, sighting: Sighting) {
         match sighting {
-            Sighting::Request(sender, shown) => _ = self.requests.entry(sender).or_default().shown.insert(shown),
+            Sighting::Request(sender, shown) => {
+                _ = self.requests.entry(sender).or_default().shown.insert(shown)
+            }
             Sighting::Start { sender, group, is_earliest } => {
                 self.requests.entry(sender).or_default().starts.insert((group, is_earliest));
             }
@@ -81,7 +83,11 @@ impl Reports {
                 Sender::Tagged(id) | Sender::Named(id) => id,
             };
             for kind in [Role::Producer, Role::Consumer] {
-                all.extend(requests.clients(&Observed { kind, library: requests.library(id), ..Observed::default() }));
+                all.extend(requests.clients(&Observed {
+                    kind,
+                    library: requests.library(id),
+                    ..Observed::default()
+                }));
             }
         }
 
@@ -96,7 +102,10 @@ impl Reports {
 
 impl Requests {
     fn library(&self, client_id: &str) -> Library {
-        let named = self.shown.iter().find_map(|it| if let Shown::Uses(software) = it { Some(*software) } else { None });
+        let named = self
+            .shown
+            .iter()
+            .find_map(|it| if let Shown::Uses(software) = it { Some(*software) } else { None });
         match named {
             Some(Software::Java) => Library::Java,
             Some(Software::Librdkafka) => Library::Librdkafka,
@@ -117,7 +126,8 @@ impl Requests {
         let mut ways: SortedMap<(i16, bool, bool), Observed> = SortedMap::new();
         for shown in &self.shown {
             let Shown::Wrote { topic, acks, is_idempotent, is_transactional } = shown else { continue };
-            let producer = ways.entry((*acks, *is_idempotent, *is_transactional)).or_insert_with(|| start.clone());
+            let producer =
+                ways.entry((*acks, *is_idempotent, *is_transactional)).or_insert_with(|| start.clone());
             producer.topics.insert(topic.clone());
             producer.transactional |= is_transactional;
             producer.observe("acks", &acks.to_string());
@@ -145,7 +155,11 @@ impl Requests {
                 }
                 // An admin client asks for offsets too.
                 Shown::AskedForOffsets { group, topic } if self.isolation(topic).is_some() => {
-                    groups.entry(Some(group.clone())).or_insert_with(|| in_group(group)).topics.insert(topic.clone());
+                    groups
+                        .entry(Some(group.clone()))
+                        .or_insert_with(|| in_group(group))
+                        .topics
+                        .insert(topic.clone());
                 }
                 _ => {}
             }
@@ -161,7 +175,10 @@ impl Requests {
         // Of two values, the less safe one counts.
         for (group, consumer) in groups.iter_mut() {
             if let Some(is_committed) = consumer.topics.iter().filter_map(|it| self.isolation(it)).min() {
-                consumer.infer("isolation.level", if is_committed { "read_committed" } else { "read_uncommitted" });
+                consumer.infer(
+                    "isolation.level",
+                    if is_committed { "read_committed" } else { "read_uncommitted" },
+                );
             }
             if let Some((_, is_earliest)) = self.starts.iter().find(|(own, _)| Some(own) == group.as_ref()) {
                 consumer.infer("auto.offset.reset", if *is_earliest { "earliest" } else { "latest" });

@@ -22,8 +22,8 @@ use anyhow::{Context, Result, bail, ensure};
 use trial_app_test::{BOOTSTRAP_VARIABLES, with_brokers};
 use trial_commands::out::complain;
 use trial_commands::out::status::Status;
-use trial_serve::Duplicate;
 use trial_import::observed::{Observed, Project};
+use trial_serve::Duplicate;
 
 use self::clients::Reports;
 
@@ -75,10 +75,16 @@ pub fn observe(root: &Path, command: &[String]) -> Result<Observation> {
     Ok(Observation { clients: project.complete(reports.clients(&project)), duplicates, fails_on_duplicates })
 }
 
-fn run(project: &Project, root: &Path, words: &[String], duplicates: OsString) -> Result<(ExitStatus, Reports)> {
+fn run(
+    project: &Project,
+    root: &Path,
+    words: &[String],
+    duplicates: OsString,
+) -> Result<(ExitStatus, Reports)> {
     let folder = tempfile::tempdir().context("cannot make a temporary folder; check TMPDIR")?;
     let binary = std::env::current_exe().context("cannot find Trial's own binary")?;
-    let mut variables = adapters::unpack(folder.path()).context("cannot unpack the adapters; check TMPDIR")?;
+    let mut variables =
+        adapters::unpack(folder.path()).context("cannot unpack the adapters; check TMPDIR")?;
     variables.extend([
         ("TRIAL", binary.clone().into()),
         ("TRIAL_SWAP", "on".into()),
@@ -88,7 +94,8 @@ fn run(project: &Project, root: &Path, words: &[String], duplicates: OsString) -
 
     // The variables would lead an application away from the broker that its test has started.
     let needs_address = !project.has_test_broker() || words.iter().any(|word| word.contains("{bootstrap"));
-    let broker = if needs_address { Some(SharedBroker::start(&binary, folder.path())?) } else { None };
+    let broker =
+        if needs_address { Some(SharedBroker::start(project, &binary, folder.path())?) } else { None };
     let mut words = words.to_vec();
     if let Some(SharedBroker { address, .. }) = &broker {
         variables.extend(BOOTSTRAP_VARIABLES.map(|name| (name, address.into())));
@@ -99,31 +106,45 @@ fn run(project: &Project, root: &Path, words: &[String], duplicates: OsString) -
     let _progress = Status::logged("running the tests");
     let mut command = Command::new(&words[0]);
     command.args(&words[1..]).current_dir(root).envs(variables).stdout(std::io::stderr());
-    let status = command.status().with_context(|| format!("cannot start `{}` in {}", words[0], root.display()))?;
+    let status =
+        command.status().with_context(|| format!("cannot start `{}` in {}", words[0], root.display()))?;
 
     drop(broker);
     Ok((status, Reports::read(folder.path())?))
 }
 
 impl SharedBroker {
-    fn start(binary: &Path, folder: &Path) -> Result<SharedBroker> {
+    fn start(project: &Project, binary: &Path, folder: &Path) -> Result<SharedBroker> {
         let is_free = TcpListener::bind((Ipv4Addr::LOCALHOST, USUAL_PORT)).is_ok();
         let port = if is_free { USUAL_PORT } else { 0 };
-        let description = serde_json::json!({ "original": "the tests' Kafka", "brokers": 3, "ports": [port] });
+        // Kafka 4 refuses the requests of some old clients.
+        let kafka = if project.needs_kafka_4() { None } else { Some("3.9") };
+        let description = serde_json::json!({ "original": "the tests' Kafka", "kafka": kafka, "brokers": 3, "ports": [port] });
 
         let mut command = Command::new(binary);
-        command.args(["serve", "--stand-in"]).env(FOLDER_VARIABLE, folder).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command
+            .args(["serve", "--stand-in"])
+            .env(FOLDER_VARIABLE, folder)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
         let mut process = command.spawn().context("cannot start a broker for the tests")?;
         writeln!(process.stdin.as_mut().expect("it is piped"), "{description}")?;
 
         let mut line = String::new();
         BufReader::new(process.stdout.as_mut().expect("it is piped")).read_line(&mut line)?;
         // Many tests take the variable for a single address.
-        let addresses = line.trim().strip_prefix("bootstrap.servers=").context("the broker for the tests did not start")?;
+        let addresses = line
+            .trim()
+            .strip_prefix("bootstrap.servers=")
+            .context("the broker for the tests did not start")?;
         let address = addresses.split(',').next().unwrap_or_default().to_owned();
 
-        let busy = if is_free { String::new() } else { format!(", since another program has port {USUAL_PORT}") };
-        complain!("serving Kafka for the tests on {address}{busy}; they get that as {}", BOOTSTRAP_VARIABLES[0]);
+        let busy =
+            if is_free { String::new() } else { format!(", since another program has port {USUAL_PORT}") };
+        complain!(
+            "serving Kafka for the tests on {address}{busy}; they get that as {}",
+            BOOTSTRAP_VARIABLES[0]
+        );
         Ok(SharedBroker { process, address })
     }
 }

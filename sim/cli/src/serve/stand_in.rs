@@ -79,7 +79,8 @@ pub(super) fn serve() -> Result<()> {
 
 fn report_clients(served: &mut ServedRun, folder: &Path) -> Result<()> {
     let path = folder.join(format!("served-{}.ndjson", std::process::id()));
-    let mut file = File::options().create(true).append(true).open(&path).with_context(|| path.display().to_string())?;
+    let mut file =
+        File::options().create(true).append(true).open(&path).with_context(|| path.display().to_string())?;
     served.observe(Box::new(move |sighting| {
         let line = serde_json::to_string(sighting).expect("a sighting has only plain values") + "\n";
         file.write_all(line.as_bytes()).expect("a lost report could hide a client");

@@ -93,3 +93,44 @@ fn an_import_of_many_files_fits_a_screen_and_names_the_next_command() {
         trial(&folder, "campaign mine.toml --brokers 5", 2).contains("--brokers applies only to an import")
     );
 }
+
+/// Trial's own load generator plays the project's tests, and only its requests show its settings.
+#[test]
+fn a_command_shows_the_clients_and_its_description_replaces_it() {
+    let folder = folder("repository-command");
+    let code = "import \"github.com/IBM/sarama\"\nvar producer = sarama.NewSyncProducer(brokers, config)";
+    write(folder.join("shop.go"), code).unwrap();
+    let tests = format!(
+        "{} bench --bootstrap {{bootstrap}} --rate 50/s --duration 1s --consumers 0 --acks 1",
+        trial_in(&folder).get_program().display()
+    );
+    let campaign = "campaign . --seeds 8 --jobs 1 --no-shrink";
+
+    assert!(trial(&folder, "campaign . --seeds 1", 2).contains("run `trial campaign . -- TEST-COMMAND`"));
+    assert!(trial(&folder, &format!("{campaign} -- false"), 2).contains("so the verdict is inconclusive"));
+    assert!(trial(&folder, &format!("{campaign} -- true"), 2).contains("used no client of Kafka"));
+
+    let change = "shop.go:2: add config.Producer.RequiredAcks = sarama.WaitForAll";
+    let printed = trial(&folder, &format!("{campaign} -- {tests}"), 1);
+    assert!(printed.contains(change), "{printed}");
+
+    std::fs::copy(
+        folder.join("trial-report/imported-campaign/trial-clients.toml"),
+        folder.join("trial-clients.toml"),
+    )
+    .unwrap();
+    assert!(trial(&folder, campaign, 1).contains(change));
+}
+
+#[test]
+fn a_late_start_comes_after_the_other_findings_and_no_value_commands_github() {
+    let folder = folder("repository-order");
+    create_dir_all(folder.join("src/main/resources")).unwrap();
+    let settings = "spring.kafka.producer.acks=0\nspring.kafka.consumer.group-id=a\\n::warning::b\n";
+    write(folder.join(SETTINGS), settings).unwrap();
+
+    let printed = trial(&folder, "campaign . --seeds 3 --jobs 1 --no-shrink", 1);
+    let places = ["acks from 0 to all", "  also          Group a"].map(|part| printed.find(part));
+    assert!(places[0].is_some() && places[0] < places[1], "{printed}");
+    assert!(!printed.lines().any(|line| line.trim_start().starts_with("::warning")), "{printed}");
+}

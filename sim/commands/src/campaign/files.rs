@@ -136,7 +136,9 @@ pub(super) fn scenario(args: &CampaignArgs, named: &Named) -> Result<Named> {
     let changes = &args.choices.options.changes;
     let asked = Asked {
         promise: changes.promise.map_or(Some(Promise::AtLeastOnce), |it| it.delivery),
-        failing_brokers: changes.survive.and_then(|it| if let Survive::Brokers(count) = it { Some(count) } else { None }),
+        failing_brokers: changes
+            .survive
+            .and_then(|it| if let Survive::Brokers(count) = it { Some(count) } else { None }),
         chooses_reset: changes.set.iter().any(|it| it.to_string().contains("auto.offset.reset")),
     };
     let mut design = IMPORT.get()(&[&[named.path().to_owned()], &flags.more[..]].concat(), flags, asked)?;

@@ -75,7 +75,10 @@ impl Design {
         }
         // The scenario has these parts in a form that starts, so its pass must not stand for the files.
         not_obeyed.extend(
-            defects.iter().filter(|it| !it.comes_last).map(|it| format!("a part that cannot start ({})", it.what.trim_end_matches('.'))),
+            defects
+                .iter()
+                .filter(|it| !it.comes_last)
+                .map(|it| format!("a part that cannot start ({})", it.what.trim_end_matches('.'))),
         );
         Design {
             made_up: cluster.made_up.clone(),

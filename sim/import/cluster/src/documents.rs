@@ -52,7 +52,8 @@ pub(crate) fn documents(path: &Path, text: &str) -> Result<Vec<Document>, Import
     // Aliases share their content, but each reader walks it again.
     let mut room = text.len() + (ALIASED_MIB_MAX << 20);
     if let Some(large) = all.iter().find(|it| !fits(it, &mut room)) {
-        let what = format!("its aliases add more than {ALIASED_MIB_MAX} MiB; write out the values that count");
+        let what =
+            format!("its aliases add more than {ALIASED_MIB_MAX} MiB; write out the values that count");
         return Err(ImportError::new(format!("{}:{}", shown(path), large.line), what));
     }
     Ok(all.into_iter().map(|yaml| Document { path: path.to_owned(), yaml }).collect())
@@ -83,7 +84,8 @@ fn with_whole_characters(json: &str) -> Cow<'_, str> {
     let mut rest = json;
     while let Some(at) = rest.find('\\') {
         whole += &rest[..at];
-        let pair = rest.get(at..at + 12).and_then(|it| serde_json::from_str::<char>(&format!("\"{it}\"")).ok());
+        let pair =
+            rest.get(at..at + 12).and_then(|it| serde_json::from_str::<char>(&format!("\"{it}\"")).ok());
         let length = if pair.is_some() { 12 } else { rest[at..].chars().take(2).map(char::len_utf8).sum() };
         whole += &pair.map_or_else(|| rest[at..at + length].to_owned(), String::from);
         rest = &rest[at + length..];

@@ -141,14 +141,19 @@ pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported
     let imported = with(clients.clone(), options)?;
 
     // One broker would fail every run, and so hide the clients' mistakes.
-    let must_survive = options.question.is_some_and(Question::forbids_loss) && options.failing_brokers != Some(0);
-    let Some(defect) = imported.design.origins.lone_broker().filter(|_| must_survive && !clients.is_empty()) else {
+    let must_survive =
+        options.question.is_some_and(Question::forbids_loss) && options.failing_brokers != Some(0);
+    let Some(defect) = imported.design.origins.lone_broker().filter(|_| must_survive && !clients.is_empty())
+    else {
         return Ok(imported);
     };
     let mut clients = clients;
     clients.leave_out_servers();
     clients.defects.push(defect);
-    with(clients, &ImportOptions { clients_only: true, profiles: Vec::new(), env_files: Vec::new(), ..options.clone() })
+    with(
+        clients,
+        &ImportOptions { clients_only: true, profiles: Vec::new(), env_files: Vec::new(), ..options.clone() },
+    )
 }
 
 /// Imports the texts of files, by their names. A compose file finds its `.env` and mounted files among them.

@@ -268,7 +268,9 @@ impl ClusterView<'_> {
             let prefix = format!("{prefix}consumer.");
             let reset = role.config.get(RESET).map(Value::text).filter(|it| it != "earliest");
             resets.extend(reset.map(|value| match value.as_str() {
-                "none" => Weakness::new(&prefix, (RESET, &value), "earliest", "stopped a reader that had no offset"),
+                "none" => {
+                    Weakness::new(&prefix, (RESET, &value), "earliest", "stopped a reader that had no offset")
+                }
                 _ => Weakness::skipping(&prefix, RESET, &value),
             }));
             if !role.reads_committed() {

@@ -184,7 +184,8 @@ impl Surroundings<'_> {
     }
 
     fn common_env(&self) -> Vec<(OsString, OsString)> {
-        let mut env = Vec::from(BOOTSTRAP_VARIABLES.map(|name| (name.into(), (&self.access.bootstrap).into())));
+        let mut env =
+            Vec::from(BOOTSTRAP_VARIABLES.map(|name| (name.into(), (&self.access.bootstrap).into())));
         env.push(("TRIAL_DIR".into(), self.dir.into()));
         env.push(("TRIAL_TRY".into(), self.name.into()));
         for (outside, address) in self.plan.outside.iter().zip(self.addresses()) {

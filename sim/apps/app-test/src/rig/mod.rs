@@ -45,9 +45,9 @@ use trial_serve::{BrokerListeners, ControlCommand, FaultId, ServedCluster, Serve
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{Engine, HostState};
 
-pub use launch::{BOOTSTRAP_VARIABLES, with_brokers};
 pub(crate) use clients::{OwnClients, Reader};
 pub(crate) use launch::shares_state;
+pub use launch::{BOOTSTRAP_VARIABLES, with_brokers};
 pub(crate) use pace::{Clock, Mark, Patience};
 pub(crate) use reaction::Reaction;
 pub use setup::DEFAULT_CLUSTER;

@@ -5,8 +5,8 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::OffsetFetchRequest;
 use trial_wire::{RequestKind, TopicName};
 
-use crate::names::TopicNames;
 use super::story::Worker;
+use crate::names::TopicNames;
 
 /// All clients of a cluster.
 #[derive(Default)]

@@ -54,7 +54,15 @@ struct Repeat {
 impl Redelivery {
     pub fn new(worker: Worker, fetches_ahead: bool, began: Time) -> Redelivery {
         let slack = if fetches_ahead { SLACK_AHEAD } else { SLACK };
-        Redelivery { worker, slack, began, last_event: None, repeats: Vec::new(), note: None, has_transaction: false }
+        Redelivery {
+            worker,
+            slack,
+            began,
+            last_event: None,
+            repeats: Vec::new(),
+            note: None,
+            has_transaction: false,
+        }
     }
 
     pub fn delivered(&mut self, now: Time) {
@@ -149,7 +157,11 @@ impl Redelivery {
         Some(Finding::Duplicate {
             test: test.to_owned(),
             what: format!("{delivered} to {group} again, and it {wrote}{more}."),
-            cure: if self.has_transaction { "Commit the offsets in its transaction." } else { "Deduplicate by key, or use a transaction." },
+            cure: if self.has_transaction {
+                "Commit the offsets in its transaction."
+            } else {
+                "Deduplicate by key, or use a transaction."
+            },
             is_retry: false,
         })
     }

@@ -10,8 +10,8 @@ use trial_sorted::SortedMap;
 use trial_text::format::counted;
 use trial_wire::{Batch, Record, RequestKind, ResponseKind, StrBytes};
 
-use crate::names::TopicNames;
 use super::{is_same, records_of};
+use crate::names::TopicNames;
 
 /// The most batches in doubt. The oldest gives way, since a retry comes soon or never.
 const DOUBTS_MAX: usize = 100;

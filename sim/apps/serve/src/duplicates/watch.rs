@@ -8,13 +8,13 @@ use trial_wire::{Batch, Batches, RequestKind, ResponseKind};
 use super::clients::Clients;
 use super::ending::Ending;
 use super::findings::{Answers, Finding};
-use crate::names::TopicNames;
-use crate::observer::Duplicate;
 use super::redelivery::{Overdue, Redelivery};
 use super::rewind::Rewinds;
 use super::story::Story;
 use super::writes::{Sender, Writes};
 use super::{Reply, Strictness, TestCall};
+use crate::names::TopicNames;
+use crate::observer::Duplicate;
 
 /// The longest that a Fetch waits, in ms. A consumer learns of its rewind only from a response, and KafkaJS waits for 5 s.
 const FETCH_WAIT_MAX: i32 = 100;

@@ -10,9 +10,9 @@ use trial_wire::messages::produce_response::PartitionProduceResponse;
 use trial_wire::messages::{EndTxnRequest, ProduceRequest, ProduceResponse};
 use trial_wire::{Batch, BatchBuilder, ErrorCode, Header, Record, refusal};
 
-use crate::names::TopicNames;
 use super::story::{Story, Write};
 use super::{is_same, records_of};
+use crate::names::TopicNames;
 
 /// The time for which a producer may take to retry. After that, the same record is a new one.
 const RETRY_TIME: Span = Span::from_secs(10);

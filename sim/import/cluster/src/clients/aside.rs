@@ -23,13 +23,18 @@ impl Clients {
             let group = load::group_of(client);
             match client.value(RESET) {
                 Some("latest") => {
-                    let what = format!("Group {group} starts at the latest record, so it misses those that are written before its first start.");
+                    let what = format!(
+                        "Group {group} starts at the latest record, so it misses those that are written before its first start."
+                    );
                     let changes = vec![client.change(RESET, "earliest")];
                     if self.defects.iter().all(|known| known.changes != changes) {
                         self.defects.push(Defect { what, changes, comes_last: true });
                     }
                 }
-                Some("none") => self.assume(Gap::Harmless, format!("that group {group} gets its first offsets from you, since it has {RESET}=none")),
+                Some("none") => self.assume(
+                    Gap::Harmless,
+                    format!("that group {group} gets its first offsets from you, since it has {RESET}=none"),
+                ),
                 _ => continue,
             }
             let early = InForce { value: "earliest".to_owned(), origin: Origin::Unseen };
@@ -45,9 +50,17 @@ impl Clients {
         }
 
         let mut doubts = Vec::new();
-        for consumer in self.all.iter().filter(|it| it.kind == ClientKind::Consumer && it.is_judged() && !it.is_transactional) {
+        for consumer in self
+            .all
+            .iter()
+            .filter(|it| it.kind == ClientKind::Consumer && it.is_judged() && !it.is_transactional)
+        {
+            // A reader of all that a producer writes stands downstream of it.
+            let is_upstream = |it: &Client| {
+                !it.topics.is_empty() && it.topics.iter().all(|own| consumer.topics.contains(own))
+            };
             let is_output = |it: &&Client| {
-                it.kind == ClientKind::Producer && it.owner == consumer.owner && !(!consumer.topics.is_empty() && consumer.topics.iter().all(|own| it.topics.contains(own)))
+                it.kind == ClientKind::Producer && it.owner == consumer.owner && !is_upstream(it)
             };
             let producers = Vec::from_iter(self.all.iter().filter(is_output));
             let has_transaction = producers.iter().any(|it| it.is_transactional);

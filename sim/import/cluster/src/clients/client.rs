@@ -194,8 +194,10 @@ impl Client {
 
     /// Returns true if a run could not tell the two apart.
     pub(super) fn is_like(&self, other: &Client) -> bool {
-        let values = |it: &Client| Vec::from_iter(it.config.iter().map(|(name, it)| (name.clone(), it.value.clone())));
-        (&self.owner, self.kind, &self.topics, &self.group, &self.link) == (&other.owner, other.kind, &other.topics, &other.group, &other.link)
+        let values =
+            |it: &Client| Vec::from_iter(it.config.iter().map(|(name, it)| (name.clone(), it.value.clone())));
+        (&self.owner, self.kind, &self.topics, &self.group, &self.link)
+            == (&other.owner, other.kind, &other.topics, &other.group, &other.link)
             && (self.offsets, self.is_transactional) == (other.offsets, other.is_transactional)
             && values(self) == values(other)
     }
@@ -243,7 +245,10 @@ impl Client {
     /// Gives it safe values, since the code at `place` decides its own. Only the values that are `given` there count, and
     /// of two the less safe, since Trial cannot tell which line runs.
     pub(super) fn leave_open(&mut self, place: &Place, given: Vec<Given>) {
-        for name in safety_names(self.kind).filter(|name| *name != STORE || self.library.is_librdkafka()).collect::<Vec<_>>() {
+        for name in safety_names(self.kind)
+            .filter(|name| *name != STORE || self.library.is_librdkafka())
+            .collect::<Vec<_>>()
+        {
             self.make_unseen(name);
         }
 
@@ -253,7 +258,9 @@ impl Client {
             self.apply([one], &mut Clients::default());
             for (name, mut it) in std::mem::take(&mut self.config).into_iter().filter(|_| is_followed) {
                 it.value = plain_value(&name, &it.value).map_or(it.value.clone(), str::to_owned);
-                if config.get(&name).is_none_or(|known| known.origin == Origin::Unseen || risk(&name, &known.value) <= risk(&name, &it.value)) {
+                if config.get(&name).is_none_or(|known| {
+                    known.origin == Origin::Unseen || risk(&name, &known.value) <= risk(&name, &it.value)
+                }) {
                     config.insert(name.clone(), it.clone());
                 }
                 self.stated.push((name, it));
@@ -267,7 +274,8 @@ impl Client {
 
     pub(super) fn make_unseen(&mut self, name: &str) {
         if let Some((.., safe)) = SAFE.iter().find(|(_, own, _)| *own == name) {
-            self.config.insert(name.to_owned(), InForce { value: (*safe).to_owned(), origin: Origin::Unseen });
+            self.config
+                .insert(name.to_owned(), InForce { value: (*safe).to_owned(), origin: Origin::Unseen });
         }
     }
 
@@ -309,7 +317,8 @@ impl Client {
             .filter(|(_, name, _)| *name != STORE || self.config.contains_key(STORE))
             .collect::<Vec<_>>()
         {
-            let setting = Setting { key: (*name).to_owned(), value: UNKNOWN.to_owned(), place: place.clone() };
+            let setting =
+                Setting { key: (*name).to_owned(), value: UNKNOWN.to_owned(), place: place.clone() };
             self.stand_in(&folded(name), setting);
         }
     }
@@ -409,7 +418,9 @@ impl Client {
                 Some(Origin::Set(setting)) => setting.place.to_string(),
                 Some(Origin::Default(whose)) => format!("{whose} default"),
                 Some(Origin::Unknown(_) | Origin::Unseen) => "assumed".to_owned(),
-                Some(Origin::Seen { log, .. }) => log.as_ref().map_or("observed".to_owned(), Place::to_string),
+                Some(Origin::Seen { log, .. }) => {
+                    log.as_ref().map_or("observed".to_owned(), Place::to_string)
+                }
                 None => "default".to_owned(),
             };
             let is_idle = match name {
@@ -417,7 +428,9 @@ impl Client {
                 AUTO_COMMIT => !self.config.contains_key(name) && !self.library.may_be(Library::Java),
                 _ => false,
             };
-            values.extend(self.effective(name).filter(|_| !is_idle).map(|value| format!("{name}={value} ({source})")));
+            values.extend(
+                self.effective(name).filter(|_| !is_idle).map(|value| format!("{name}={value} ({source})")),
+            );
         }
         format!("{} {}: {}", role(self.kind), self.place(), values.join(", "))
     }
@@ -428,9 +441,10 @@ impl Client {
             Some(InForce { origin: Origin::Set(it), value }) => {
                 Advice::at(&it.place, format!("{} is {value}", it.key))
             }
-            Some(InForce { origin: Origin::Seen { log, is_given: true }, value }) => {
-                Advice::at(log.as_ref().unwrap_or(self.place()), format!("the client ran with {name}={value}"))
-            }
+            Some(InForce { origin: Origin::Seen { log, is_given: true }, value }) => Advice::at(
+                log.as_ref().unwrap_or(self.place()),
+                format!("the client ran with {name}={value}"),
+            ),
             _ => Advice::at(&self.home, format!("{name} is not set, so {}", self.default_of(name))),
         }
     }
@@ -439,17 +453,30 @@ impl Client {
     pub fn change(&self, name: &str, value: &str) -> Advice {
         match self.config.get(name) {
             // Such a client's commits before processing come from its auto commit.
+            Some(InForce { origin: Origin::Set(it), .. })
+                if name == STORE && self.library.may_be(Library::Java) =>
+            {
+                Advice::change(it, "false")
+            }
             Some(_) if name == STORE && !self.library.is_librdkafka() => self.change(AUTO_COMMIT, "false"),
             Some(InForce { origin: Origin::Seen { log: Some(log), .. }, value: seen }) => {
-                let text = format!("production runs with {name}={seen}; give that client {name}={value}{}", consequence(name, value));
+                let text = format!(
+                    "production runs with {name}={seen}; give that client {name}={value}{}",
+                    consequence(name, value)
+                );
                 Advice::at(log, text)
             }
-            Some(InForce { origin: Origin::Seen { is_given: true, .. }, value: seen }) if self.safe_code(name, value).is_none() => {
-                let text = format!("change {name} from {seen} to {value} in the code or library that gives it to this client");
+            Some(InForce { origin: Origin::Seen { is_given: true, .. }, value: seen })
+                if self.safe_code(name, value).is_none() =>
+            {
+                let text = format!(
+                    "change {name} from {seen} to {value} in the code or library that gives it to this client"
+                );
                 Advice::at(self.built_at.as_ref().unwrap_or(self.place()), text + consequence(name, value))
             }
             Some(InForce { origin: Origin::Set(it), .. })
-                if let Some(code) = self.safe_code(name, value).filter(|_| it.place.file.ends_with(".go")) =>
+                if let Some(code) =
+                    self.safe_code(name, value).filter(|_| it.place.file.ends_with(".go")) =>
             {
                 Advice::at(&it.place, format!("write {code}"))
             }

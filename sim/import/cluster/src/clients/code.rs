@@ -155,7 +155,8 @@ impl<'a> Scope<'a> {
     /// Works out the topics in a name or in a list of names.
     pub fn topics(self, tokens: &[Token]) -> Vec<String> {
         let mut names = self.list(tokens, &mut { STEPS_MAX });
-        names.retain(|name| trial_scenarios::is_topic_name(name));
+        // An object may have options beside its topic.
+        names.retain(|name| trial_scenarios::is_topic_name(name) && name.parse::<bool>().is_err());
         names
     }
 
@@ -207,9 +208,10 @@ impl<'a> Scope<'a> {
             [word] => self.named(word, steps),
             [mark, rest @ ..] if mark.is("&*") => self.sum(rest, steps),
             [open, _, close, rest @ ..] if open.is("(") && close.is(")") => self.sum(rest, steps),
-            [word, .., open, key, close] if word.kind == Kind::Word && open.is("[") && close.is("]") => {
-                self.setting_called(&key.text).or_else(|| self.variable(word, &key.text)).filter(|_| key.kind == Kind::Text)
-            }
+            [word, .., open, key, close] if word.kind == Kind::Word && open.is("[") && close.is("]") => self
+                .setting_called(&key.text)
+                .or_else(|| self.variable(word, &key.text))
+                .filter(|_| key.kind == Kind::Text),
             _ => self.returned(&Call::at(tokens)?, steps),
         }
     }
@@ -230,7 +232,8 @@ impl<'a> Scope<'a> {
 
     /// Returns a placeholder if `reader` reads the environment, whose value only production has.
     fn variable(self, reader: &Token, name: &str) -> Option<Setting> {
-        let setting = Setting { key: String::new(), value: format!("${{{name}}}"), place: self.source.place(reader) };
+        let setting =
+            Setting { key: String::new(), value: format!("${{{name}}}"), place: self.source.place(reader) };
         reader.text.to_lowercase().contains("env").then_some(setting)
     }
 
@@ -244,7 +247,9 @@ impl<'a> Scope<'a> {
             [only] if is_among(CONVERTERS, name) => self.sum(only, steps),
             [key, ref default @ ..] if is_among(READERS, name) => {
                 let key = self.sum(key, steps)?.value;
-                let fallback = || default.first().map_or_else(|| self.variable(call.word, &key), |it| self.sum(it, steps));
+                let fallback = || {
+                    default.first().map_or_else(|| self.variable(call.word, &key), |it| self.sum(it, steps))
+                };
                 self.setting_called(&key).or_else(fallback)
             }
             _ => None,
@@ -309,16 +314,26 @@ impl<'a> Scope<'a> {
                 _ => continue,
             };
             let before = |steps: usize| index.checked_sub(steps).map(|at| &tokens[at]);
-            let is_read = before(2).is_some_and(|it| is_among(READERS, it.name())) && tokens[index - 1].is("(");
+            let is_read =
+                before(2).is_some_and(|it| is_among(READERS, it.name())) && tokens[index - 1].is("(");
             // Other libraries take a setting as an argument or a field.
-            let is_field = rest[0].is(":=") && (before(1).is_some_and(|it| it.is("(,{")) || token.text.contains(".Producer."));
-            let field = safety_names(kind).chain(["group.id"]).find(|it| folded(it) == folded(token.name()).replace("required", ""));
-            let name = self.setting_name(token, kind).filter(|_| token.kind == Kind::Text || !rest[0].is("=") || self.source.is_in("cs"));
-            let Some(name) = name.or(field.filter(|_| is_field).map(str::to_owned)).filter(|_| !is_read) else { continue };
+            let is_field = rest[0].is(":=")
+                && (before(1).is_some_and(|it| it.is("(,{")) || token.text.contains(".Producer."));
+            let field = safety_names(kind)
+                .chain(["group.id"])
+                .find(|it| folded(it) == folded(token.name()).replace("required", ""));
+            let name = self
+                .setting_name(token, kind)
+                .filter(|_| token.kind == Kind::Text || !rest[0].is("=") || self.source.is_in("cs"));
+            let Some(name) = name.or(field.filter(|_| is_field).map(str::to_owned)).filter(|_| !is_read)
+            else {
+                continue;
+            };
 
             let value = &rest[separator..];
             let value = &value[..expression(value, ",;")];
-            let constant = value.first().filter(|it| value.len() == 1 && it.name().starts_with(char::is_uppercase));
+            let constant =
+                value.first().filter(|it| value.len() == 1 && it.name().starts_with(char::is_uppercase));
             let fallback = if self.is_random(value, 3) { "${random}" } else { UNKNOWN };
             let mut setting = self.value(value).unwrap_or_else(|| Setting {
                 key: String::new(),

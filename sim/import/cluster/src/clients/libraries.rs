@@ -37,7 +37,11 @@ pub enum Library {
 
 /// The code that gives a setting its safe value, where that is no entry of a map.
 const CHANGES: [(Library, &str, &str); 24] = [
-    (Library::ConfluentJavascript, RESET, "fromBeginning: true in the kafkaJS block, or else \"auto.offset.reset\": \"earliest\""),
+    (
+        Library::ConfluentJavascript,
+        RESET,
+        "fromBeginning: true in the kafkaJS block, or else \"auto.offset.reset\": \"earliest\"",
+    ),
     (Library::KafkaPython, AUTO_COMMIT, "enable_auto_commit=False"),
     (Library::Aiokafka, AUTO_COMMIT, "enable_auto_commit=False"),
     (Library::KafkaPython, ACKS, "acks=\"all\""),
@@ -89,7 +93,11 @@ impl Client {
     pub fn default_to_kafka(&mut self, major: Option<u32>) {
         match major {
             Some(0..=2) => {
-                self.default_to(KAFKA_2, &[(ACKS, "1"), (IDEMPOTENCE, "false")], &[("session.timeout.ms", "10000")]);
+                self.default_to(
+                    KAFKA_2,
+                    &[(ACKS, "1"), (IDEMPOTENCE, "false")],
+                    &[("session.timeout.ms", "10000")],
+                );
             }
             Some(4..) => self.library = Library::Java4,
             _ => {}

@@ -33,7 +33,9 @@ impl Manifests {
         for source in container.at(&["envFrom"]).items() {
             let prefix = source.at(&["prefix"]).text().unwrap_or_default();
             let entries = self.config_map(&source.at(&["configMapRef"]));
-            launch.variables.extend(entries.into_iter().map(|it| Setting { key: format!("{prefix}{}", it.key), ..it }));
+            launch
+                .variables
+                .extend(entries.into_iter().map(|it| Setting { key: format!("{prefix}{}", it.key), ..it }));
         }
         for variable in container.at(&["env"]).items() {
             let Some(name) = variable.at(&["name"]).text() else { continue };
@@ -43,11 +45,14 @@ impl Manifests {
             let unknown = Setting { value: UNKNOWN.to_owned(), ..setting(resource, &name, variable) };
 
             let own = variable.at(&["value"]);
-            let given = if own.is_set() { setting(resource, &name, &own) } else { referred.unwrap_or(unknown) };
+            let given =
+                if own.is_set() { setting(resource, &name, &own) } else { referred.unwrap_or(unknown) };
             launch.variables.push(Setting { key: name, ..given });
         }
 
-        let pieces = |field: &str| Vec::from_iter(container.at(&[field]).items().iter().map(|it| setting(resource, field, it)));
+        let pieces = |field: &str| {
+            Vec::from_iter(container.at(&[field]).items().iter().map(|it| setting(resource, field, it)))
+        };
         if container.at(&["command"]).is_set() {
             launch.entrypoint = pieces("command");
             launch.command.clear();
@@ -60,11 +65,13 @@ impl Manifests {
 
     fn container_of(&self, module: &Module) -> Option<(&Document, Yaml)> {
         let settings = module.files.iter().flat_map(|file| file.documents.iter().flatten());
-        let own = settings.filter(|it| folded(&it.key) == folded("spring.application.name")).map(|it| &it.value);
+        let own =
+            settings.filter(|it| folded(&it.key) == folded("spring.application.name")).map(|it| &it.value);
         let names = Vec::from_iter(own.chain([&module.name]));
 
         for resource in &self.0 {
-            let containers = CONTAINERS.iter().map(|path| resource.yaml.at(path)).find(Yaml::is_set).unwrap_or_default();
+            let containers =
+                CONTAINERS.iter().map(|path| resource.yaml.at(path)).find(Yaml::is_set).unwrap_or_default();
             for container in containers.items() {
                 let image = container.at(&["image"]).text().unwrap_or_default();
                 let is_alone = containers.items().len() == 1;
@@ -83,7 +90,8 @@ impl Manifests {
 
     fn config_map(&self, reference: &Yaml) -> Vec<Setting> {
         let name = reference.at(&["name"]).text();
-        let is_meant = |it: &&Document| kubernetes::kind(it) == "ConfigMap" && Some(kubernetes::name(it)) == name;
+        let is_meant =
+            |it: &&Document| kubernetes::kind(it) == "ConfigMap" && Some(kubernetes::name(it)) == name;
         let Some(map) = self.0.iter().find(is_meant) else { return Vec::new() };
         map.yaml.at(&["data"]).fields().map(|(key, value)| setting(map, key, value)).collect()
     }

@@ -61,8 +61,8 @@ use self::code::{Scope, Source};
 use self::creations::Creation;
 use self::observed::{Evidence, Observed};
 use self::profiles::Profiled;
-use self::sites::Sign;
 use self::settings::Settings;
+use self::sites::Sign;
 use self::tree::{Module, SettingsFile, Tree};
 use crate::notes::{Gap, Notes};
 use crate::topics::decides_durability;
@@ -70,9 +70,9 @@ use crate::{Defect, FileAccount, ImportError, ImportOptions, Place, Question};
 
 pub use self::client::is_copied;
 pub(crate) use self::client::{Client, Origin, Spelling, is_valid};
-pub(crate) use self::libraries::Library;
 pub(crate) use self::environments::is_before_production;
 pub use self::folders::is_foreign;
+pub(crate) use self::libraries::Library;
 pub(crate) use self::settings::Setting;
 pub(crate) use self::tree::{CODE, SETTINGS, UnreadServers};
 pub(crate) use self::unread::shows_cluster;
@@ -214,10 +214,17 @@ impl Clients {
     }
 
     /// Takes the clients of the tests that have just run, or else those of a description, and those of production's logs.
-    fn read_observations(&mut self, paths: &[PathBuf], options: &ImportOptions, tree: &Tree, stated: &[values::Stated]) -> Result<(), ImportError> {
+    fn read_observations(
+        &mut self,
+        paths: &[PathBuf],
+        options: &ImportOptions,
+        tree: &Tree,
+        stated: &[values::Stated],
+    ) -> Result<(), ImportError> {
         let root = paths.iter().find(|it| it.is_dir()).map_or(Path::new("."), PathBuf::as_path);
         let named = paths.iter().find(|it| it.ends_with(observed::FILE_NAME)).cloned();
-        let kept = named.or(Some(root.join(observed::FILE_NAME)).filter(|it| paths.iter().any(|path| path == root) && it.is_file()));
+        let kept = named.or(Some(root.join(observed::FILE_NAME))
+            .filter(|it| paths.iter().any(|path| path == root) && it.is_file()));
         let evidence = Evidence { tree, root, stated, observed: &[] };
 
         let mut all: Option<Vec<Observed>> = options.observed.clone();
@@ -231,7 +238,8 @@ impl Clients {
         }
 
         // To any other command, a log tells an incident.
-        let is_log = |path: &&PathBuf| options.question.is_some() && path.is_file() && !tree.seen.contains(path);
+        let is_log =
+            |path: &&PathBuf| options.question.is_some() && path.is_file() && !tree.seen.contains(path);
         for path in paths.iter().filter(is_log).filter(|it| !it.ends_with(observed::FILE_NAME)) {
             let dumps = observed::logs::read(path)?;
             if !dumps.is_empty() {
@@ -253,7 +261,11 @@ impl Clients {
         for client in &mut all {
             if let Some(place) = client.unseen_at.as_ref().filter(|it| told.insert((*it).clone())) {
                 let is_known = client.library.may_be(Library::Java) || client.library.is_librdkafka();
-                let note = format!("the code at {place} decides the settings of a {}; to observe them, run `{}`", role(client.kind), self.command);
+                let note = format!(
+                    "the code at {place} decides the settings of a {}; to observe them, run `{}`",
+                    role(client.kind),
+                    self.command
+                );
                 self.notes.add(if is_known { Gap::Setting } else { Gap::Client }, note);
             }
             client.finish(self);
@@ -262,7 +274,10 @@ impl Clients {
 
         let mut owners = SortedSet::new();
         for (owner, Sign { place, word, .. }) in self.signs.iter().filter(|(owner, _)| owners.insert(owner)) {
-            let note = format!("left out the clients of {owner} that {place} may have or change ({word}); to observe them, run `{}`", self.command);
+            let note = format!(
+                "left out the clients of {owner} that {place} may have or change ({word}); to observe them, run `{}`",
+                self.command
+            );
             self.notes.add(Gap::Client, note);
         }
 
@@ -286,7 +301,8 @@ impl Clients {
 
     /// Returns true for a line whose meaning a reader of settings files has settled.
     fn is_read_exactly(&self, place: &Place) -> bool {
-        !self.own_settings.contains(place) && self.files.keys().any(|path| Place::new(&shown(path), 1).file == place.file)
+        !self.own_settings.contains(place)
+            && self.files.keys().any(|path| Place::new(&shown(path), 1).file == place.file)
     }
 
     /// Adds the signs in the files that have given no client's settings and no declaration.
@@ -376,7 +392,8 @@ impl Clients {
     fn risks(&self, owner: &str) -> Vec<String> {
         // A factory in the code may start from the files.
         let is_open = self.all.iter().any(|it| it.owner == owner && it.unseen_at.is_some());
-        let own = self.all.iter().chain(self.of_boot.iter().filter(|_| is_open)).filter(|it| it.owner == owner);
+        let own =
+            self.all.iter().chain(self.of_boot.iter().filter(|_| is_open)).filter(|it| it.owner == owner);
         let mut refusals = Clients::default();
         let mut risks = Vec::new();
         for mut client in own.cloned() {
@@ -435,11 +452,15 @@ impl Clients {
                 !is_of_framework
             };
             self.own_settings.extend(winners.filter(is_own).map(|it| it.place.clone()));
-            for (path, why) in app.profiled.unread.iter().filter(|(path, _)| trial_import_inputs::files::exists(path)) {
+            for (path, why) in
+                app.profiled.unread.iter().filter(|(path, _)| trial_import_inputs::files::exists(path))
+            {
                 self.notes.add(Gap::Files, format!("left out {}: {why}", shown(path)));
             }
             for Setting { value, place, .. } in &app.profiled.other_platforms {
-                let note = format!("left out the document at {place}, since no file shows that the application runs on {value}; if it does, set spring.main.cloud-platform");
+                let note = format!(
+                    "left out the document at {place}, since no file shows that the application runs on {value}; if it does, set spring.main.cloud-platform"
+                );
                 self.notes.add(Gap::Setting, note);
             }
             for missing in &app.profiled.missing {
@@ -453,12 +474,22 @@ impl Clients {
 
         plain::read(app, has_framework, self);
         let has_clients = self.all.len() > before;
-        self.signs.extend(sites::signs(app.module, app.sources, has_clients).into_iter().map(|it| (app.module.name.clone(), it)));
+        self.signs.extend(
+            sites::signs(app.module, app.sources, has_clients)
+                .into_iter()
+                .map(|it| (app.module.name.clone(), it)),
+        );
         // The binder takes any function for a binding.
-        if !has_clients && ["stream-binder-kafka", "starter-stream-kafka"].iter().any(|it| app.module.build.contains(it)) {
+        if !has_clients
+            && ["stream-binder-kafka", "starter-stream-kafka"].iter().any(|it| app.module.build.contains(it))
+        {
             self.add_sign(app.module, "@SpringBootApplication");
         }
-        for topic in app.scopes().flat_map(Scope::declared) {
+        for mut topic in app.scopes().flat_map(Scope::declared) {
+            // A single replica is a mistake whatever the topic is called.
+            if topic.name.is_empty() && topic.replicas.as_ref().and_then(Setting::number) == Some(1) {
+                topic.name = format!("created-at-line-{}", topic.place.line);
+            }
             if topic.name.is_empty() {
                 self.creations.push(Creation::of_nameless(topic));
             } else {
@@ -480,7 +511,9 @@ impl Clients {
 
     /// Returns true for a file that has given a client, and so describes no server.
     pub fn has_file(&self, path: &PathBuf) -> bool {
-        self.files.contains_key(path) || self.observations.contains_key(path) || path.ends_with(observed::FILE_NAME)
+        self.files.contains_key(path)
+            || self.observations.contains_key(path)
+            || path.ends_with(observed::FILE_NAME)
     }
 
     pub fn accounts(&self) -> Vec<FileAccount> {
@@ -491,7 +524,9 @@ impl Clients {
                 places.iter().filter(|it| self.understood.contains(*it) || of_topics.contains(it)).count();
             FileAccount::new(shown(path), format, places.len(), "setting").understanding(understood)
         };
-        let observations = self.observations.iter().map(|(path, (format, count))| FileAccount::new(shown(path), format, *count, "client").understanding(*count));
+        let observations = self.observations.iter().map(|(path, (format, count))| {
+            FileAccount::new(shown(path), format, *count, "client").understanding(*count)
+        });
         self.files.iter().map(account).chain(observations).collect()
     }
 

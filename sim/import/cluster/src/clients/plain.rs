@@ -14,7 +14,7 @@ use trial_client::properties::{ClientKind, advice_if_unknown};
 use trial_import_inputs::files::{extension, shown};
 use trial_import_inputs::is_appsettings;
 use trial_scenarios::server_properties::Configs;
-use trial_sorted::Sort;
+use trial_sorted::{Sort, SortedSet};
 use trial_text::folded;
 
 use super::client::{Client, Spelling};
@@ -220,7 +220,10 @@ pub(super) fn has_client_settings(file: &SettingsFile) -> bool {
 }
 
 pub(super) fn is_loaded_by(file: &SettingsFile, source: &Source) -> bool {
-    file.path.file_name().and_then(|it| it.to_str()).is_some_and(|name| source.tokens.iter().any(|it| it.text.contains(name)))
+    file.path
+        .file_name()
+        .and_then(|it| it.to_str())
+        .is_some_and(|name| source.tokens.iter().any(|it| it.text.contains(name)))
 }
 
 /// Adds a module's clients. With `has_framework`, only its code counts.
@@ -247,11 +250,16 @@ pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Cli
         }
 
         // The code shows which clients there are, so another file is for a tool, another place or another library.
-        for file in files.iter().filter(|it| it.is_for(kind) && !has_code).flat_map(|it| it.sections(kind, false)) {
+        for file in
+            files.iter().filter(|it| it.is_for(kind) && !has_code).flat_map(|it| it.sections(kind, false))
+        {
             let Some((home, spelling)) = file.home(kind) else { continue };
             let mut client = Client::new(&module.name, kind, home, spelling);
             let is_librdkafka = file.is_librdkafkas() || module.mention(LIBRDKAFKA).is_some();
-            client.default_to_library(if is_librdkafka { Library::Librdkafka } else { Library::Java }, module.kafka_major());
+            client.default_to_library(
+                if is_librdkafka { Library::Librdkafka } else { Library::Java },
+                module.kafka_major(),
+            );
             client.apply(file.given(kind).into_iter().map(|(_, given)| given), clients);
             client.topics = file.topics(Vec::new());
             clients.claim(file.file, format_name(client.library));
@@ -265,7 +273,14 @@ pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Cli
 }
 
 /// Adds the client that code builds, or one for each section of the settings file that it loads.
-fn read_site(app: &Application<'_>, scope: Scope<'_>, site: &Site<'_>, kind: ClientKind, files: &[ClientFile<'_>], clients: &mut Clients) {
+fn read_site(
+    app: &Application<'_>,
+    scope: Scope<'_>,
+    site: &Site<'_>,
+    kind: ClientKind,
+    files: &[ClientFile<'_>],
+    clients: &mut Clients,
+) {
     let spelling = if scope.source.is_in("cs") { Spelling::DotNet } else { Spelling::Code };
     let mut client = Client::new(&app.module.name, kind, site.place.clone(), spelling);
     client.default_to_library(site.library, app.module.kafka_major());
@@ -279,7 +294,9 @@ fn read_site(app: &Application<'_>, scope: Scope<'_>, site: &Site<'_>, kind: Cli
     // Code without an address of its own takes the only file that fits.
     let in_code = scope.settings(&scope.source.tokens, kind);
     let has_name = |start: &str| in_code.iter().any(|it| folded(&it.name).starts_with(start));
-    let fitting = Vec::from_iter(files.iter().filter(|it| it.is_for(kind) || !it.is_for(other(kind)) || it.is_librdkafkas()));
+    let fitting = Vec::from_iter(
+        files.iter().filter(|it| it.is_for(kind) || !it.is_for(other(kind)) || it.is_librdkafkas()),
+    );
     let only = fitting.first().filter(|_| fitting.len() == 1 && !has_name("bootstrapservers"));
     let Some(file) = fitting.iter().find(|it| is_loaded_by(it.file, scope.source)).or(only) else {
         client.leave_open(&site.place, in_code);
@@ -289,7 +306,11 @@ fn read_site(app: &Application<'_>, scope: Scope<'_>, site: &Site<'_>, kind: Cli
     clients.claim(file.file, format_name(site.library));
     for section in file.sections(kind, has_name("groupid")) {
         let mut own = Client { topics: section.topics(client.topics.clone()), ..client.clone() };
-        own.leave_open(&site.place, section.given(kind).into_iter().map(|(_, it)| it).chain(in_code.clone()).collect());
+        // Within the file, a later value does replace an earlier one.
+        let mut given = Vec::from_iter(section.given(kind).into_iter().rev().map(|(_, it)| it));
+        let mut names = SortedSet::new();
+        given.retain(|it| names.insert(folded(&it.name)));
+        own.leave_open(&site.place, [given, in_code.clone()].concat());
         clients.add(own);
     }
 }

@@ -83,7 +83,9 @@ fn configure(client: &mut Client, app: &Application<'_>, prefix: &str, clients: 
     let global = settings.under("kafka").into_iter().map(|(name, setting)| (dotted(name), setting));
     // SmallRye takes a name with underscores for a variable's.
     let own = settings.under(&shared).into_iter().chain(settings.under(prefix));
-    let all = global.chain(own.map(|(name, setting)| (if name.contains('_') { name.to_lowercase().replace('_', ".") } else { name }, setting)));
+    let all = global.chain(own.map(|(name, setting)| {
+        (if name.contains('_') { name.to_lowercase().replace('_', ".") } else { name }, setting)
+    }));
     client.apply_as_written(Given::all(all.collect()), clients);
 
     if let Some(topics) = attribute("topics").or(attribute("topic")) {

@@ -19,9 +19,9 @@
 use trial_client::properties::ClientKind;
 use trial_scenarios::server_properties::Configs;
 
-use super::{Clients, role};
 use super::client::{Client, IDEMPOTENCE, IN_FLIGHT, InForce, Offsets, Origin};
 use super::libraries::{KAFKA_2, Library};
+use super::{Clients, role};
 use crate::Defect;
 use crate::description::number;
 use crate::notes::Gap;
@@ -139,7 +139,9 @@ impl Client {
     /// Checks librdkafka's rule that a member may take a whole session between two polls.
     pub(super) fn settle_poll_interval(&mut self, clients: &mut Clients) {
         let session = self.number(SESSION).unwrap_or(45_000);
-        let is_checked = self.library.is_librdkafka() && self.value("group.protocol") != Some("consumer") && !self.is_partial;
+        let is_checked = self.library.is_librdkafka()
+            && self.value("group.protocol") != Some("consumer")
+            && !self.is_partial;
         if is_checked && self.number(POLL).unwrap_or(300_000) < session {
             self.refuse(&format!("{POLL} must be at least {SESSION}"), (POLL, &session.to_string()), clients);
             self.adjust(POLL, session);

@@ -76,7 +76,8 @@ impl Settings {
     pub fn under(&self, prefix: &str) -> Vec<(String, Setting)> {
         let below = |it: &Setting| {
             let rest = rest_after(&it.key, prefix)?;
-            let name = if it.key.contains('.') { rest.to_owned() } else { rest.to_lowercase().replace('_', ".") };
+            let name =
+                if it.key.contains('.') { rest.to_owned() } else { rest.to_lowercase().replace('_', ".") };
             Some((name, self.resolved(it)))
         };
         self.entries.iter().filter_map(below).collect()
@@ -180,7 +181,10 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Vec<Vec<Setting>>, Import
         let mut settings = Vec::new();
         flatten(&file, "", &document.yaml, &mut settings);
         match settings.get(SETTINGS_MAX) {
-            Some(last) => Err(ImportError::new(&last.place, format!("has more than {SETTINGS_MAX} settings in one document"))),
+            Some(last) => Err(ImportError::new(
+                &last.place,
+                format!("has more than {SETTINGS_MAX} settings in one document"),
+            )),
             None => Ok(settings),
         }
     };

@@ -15,28 +15,49 @@ use super::tree::Module;
 use crate::Place;
 
 /// The names under which code imports librdkafka.
-pub(super) const LIBRDKAFKA: &str = "confluent_kafka confluent-kafka Confluent.Kafka rdkafka @confluentinc/kafka";
+pub(super) const LIBRDKAFKA: &str =
+    "confluent_kafka confluent-kafka Confluent.Kafka rdkafka @confluentinc/kafka";
 pub(super) const JVM: &str = "java kt scala";
 const JS: &str = "cjs js jsx mjs mts ts tsx";
 
 /// Each library with its languages, the parts of its imports, and its constructors of producers and of consumers.
 const CONSTRUCTORS: [(Library, &str, &str, [&str; 2]); 11] = [
     (Library::Java, JVM, "org.apache.kafka.clients", ["KafkaProducer", "KafkaConsumer"]),
-    (Library::Librdkafka, "py", LIBRDKAFKA, [
-        "Producer SerializingProducer AvroProducer AIOProducer",
-        "Consumer DeserializingConsumer AvroConsumer AIOConsumer",
-    ]),
-    (Library::Librdkafka, "go cs", LIBRDKAFKA, ["NewProducer ProducerBuilder", "NewConsumer ConsumerBuilder"]),
+    (
+        Library::Librdkafka,
+        "py",
+        LIBRDKAFKA,
+        [
+            "Producer SerializingProducer AvroProducer AIOProducer",
+            "Consumer DeserializingConsumer AvroConsumer AIOConsumer",
+        ],
+    ),
+    (
+        Library::Librdkafka,
+        "go cs",
+        LIBRDKAFKA,
+        ["NewProducer ProducerBuilder", "NewConsumer ConsumerBuilder"],
+    ),
     (Library::Librdkafka, JS, LIBRDKAFKA, ["Producer HighLevelProducer", "KafkaConsumer"]),
-    (Library::Librdkafka, "rs", LIBRDKAFKA, ["FutureProducer BaseProducer ThreadedProducer", "StreamConsumer BaseConsumer"]),
+    (
+        Library::Librdkafka,
+        "rs",
+        LIBRDKAFKA,
+        ["FutureProducer BaseProducer ThreadedProducer", "StreamConsumer BaseConsumer"],
+    ),
     (Library::ConfluentJavascript, JS, "@confluentinc/kafka", ["producer", "consumer"]),
     (Library::Kafkajs, JS, "kafkajs", ["producer", "consumer"]),
     (Library::Aiokafka, "py", "aiokafka", ["AIOKafkaProducer", "AIOKafkaConsumer"]),
     (Library::KafkaPython, "py", "kafka", ["KafkaProducer", "KafkaConsumer"]),
-    (Library::Sarama, "go", "/sarama", [
-        "NewSyncProducer NewAsyncProducer NewSyncProducerFromClient NewAsyncProducerFromClient",
-        "NewConsumer NewConsumerGroup NewConsumerFromClient NewConsumerGroupFromClient",
-    ]),
+    (
+        Library::Sarama,
+        "go",
+        "/sarama",
+        [
+            "NewSyncProducer NewAsyncProducer NewSyncProducerFromClient NewAsyncProducerFromClient",
+            "NewConsumer NewConsumerGroup NewConsumerFromClient NewConsumerGroupFromClient",
+        ],
+    ),
     (Library::KafkaGo, "go", "segmentio/kafka-go", ["NewWriter Writer", "NewReader"]),
 ];
 /// The libraries whose clients Trial cannot count, by a part of the name under which code imports them.
@@ -48,9 +69,11 @@ const KNOWN_PACKAGES: &str = "org.apache.kafka. org.springframework. reactor.kaf
     io.confluent.kafka. io.apicurio. io.cloudevents. io.micrometer. io.opentelemetry. io.strimzi. brave. \
     org.testcontainers. software.amazon. com.amazonaws. com.github.avrokotlin.";
 /// The ends of the names of classes that only hold constants or data.
-const DATA_ENDS: &str = "Constants Event Exception Groups Headers Names Record Topics Serializer Deserializer Serde";
+const DATA_ENDS: &str =
+    "Constants Event Exception Groups Headers Names Record Topics Serializer Deserializer Serde";
 /// The parts of the names that show writing, and reading.
-const TRAFFIC: [&str; 2] = ["roduce ublish .send .Send KafkaClient .emit", "onsume ubscribe Listener .poll .Poll Pattern"];
+const TRAFFIC: [&str; 2] =
+    ["roduce ublish .send .Send KafkaClient .emit", "onsume ubscribe Listener .poll .Poll Pattern"];
 
 /// A place at which code builds a client.
 pub(super) struct Site<'a> {
@@ -76,7 +99,8 @@ pub(super) fn sites<'a>(source: &'a Source, kind: ClientKind, neighbours: &[Sour
     for (library, languages, imports, names) in CONSTRUCTORS {
         let names = names[usize::from(kind == Consumer)];
         // In JavaScript, one file often exports the object from which the others get their clients.
-        let mut importers = std::iter::once(source).chain(neighbours.iter().filter(|_| names.starts_with(char::is_lowercase)));
+        let mut importers = std::iter::once(source)
+            .chain(neighbours.iter().filter(|_| names.starts_with(char::is_lowercase)));
         if !source.is_in(languages) || !importers.any(|it| it.mention(imports).is_some()) {
             continue;
         }
@@ -107,13 +131,24 @@ fn constructs(source: &Source, at: usize, names: &str) -> bool {
     if word.kind != Kind::Word || ["class", "def", "func", "function", "*"].contains(&before(1)) {
         return false;
     }
-    if source.is_in("go") && !["kafka", "sarama"].iter().any(|it| word.text.split('.').next().is_some_and(|own| own.contains(it))) {
+    // The application's own packages have such names too. An alias stands before the path of its import.
+    let is_library = |package: &str| {
+        let mut aliases =
+            tokens.windows(2).filter(|pair| pair[0].text == package && pair[1].kind == Kind::Text);
+        ["kafka", "sarama"].contains(&package)
+            || aliases.any(|pair| pair[1].text.contains("kafka-go") || pair[1].text.ends_with("/sarama"))
+    };
+    if source.is_in("go")
+        && !(is_named(word.name())
+            && word.text.split_once('.').is_some_and(|(package, _)| is_library(package)))
+    {
         return false;
     }
 
     let next = tokens.get(at + 1).map_or("", |it| it.text.as_str());
     let is_base = before(1) == "extends" || (before(1) == "(" && before(3) == "class");
-    let is_used = Call::at(&tokens[at..]).is_some() || (source.is_in("go") && next == "{") || source.is_in("rs");
+    let is_used =
+        Call::at(&tokens[at..]).is_some() || (source.is_in("go") && next == "{") || source.is_in("rs");
     let is_reference = word.text.strip_suffix(".new").is_some_and(is_named);
     is_reference || (is_named(word.name()) && (is_used || is_base || next == "as"))
 }
@@ -122,12 +157,19 @@ fn constructs(source: &Source, at: usize, names: &str) -> bool {
 fn are_literal(arguments: &[&[Token]], source: &Source) -> bool {
     let is_dictionary = |tokens: &[Token]| {
         let Some(open) = tokens.iter().position(|it| it.is("({")) else { return false };
-        let is_map = |it: &Token| it.is("&") || "new ConfigMap ProducerConfig ConsumerConfig of mapOf".split(' ').any(|name| it.name() == name);
+        let is_map = |it: &Token| {
+            it.is("&")
+                || "new ConfigMap ProducerConfig ConsumerConfig of mapOf"
+                    .split(' ')
+                    .any(|name| it.name() == name)
+        };
         let (entries, after) = bracketed(&tokens[open..]);
         let is_literal = |key: &Token, value: &[Token]| {
             let is_key = key.kind == Kind::Text || key.name().ends_with("_CONFIG") || source.is_in("cs");
             let is_written = |it: &Token| it.kind != Kind::Word || Scope::word_value(it).is_some();
-            is_key && (!is_deciding(if key.kind == Kind::Text { &key.text } else { key.name() }) || value.iter().all(is_written))
+            is_key
+                && (!is_deciding(if key.kind == Kind::Text { &key.text } else { key.name() })
+                    || value.iter().all(is_written))
         };
         let has_literals = if tokens[..open].last().is_some_and(|it| it.name() == "of") {
             entries.chunks(2).all(|pair| matches!(pair, [[key], value] if is_literal(key, value)))
@@ -145,12 +187,25 @@ fn are_literal(arguments: &[&[Token]], source: &Source) -> bool {
 /// Lists the files of a module that use Kafka, and that none of its sites explains. `all` is the repository's code.
 pub(super) fn signs(module: &Module, all: &[&Source], has_clients: bool) -> Vec<Sign> {
     let has_site = |source: &Source, kind| !sites(source, kind, &module.sources).is_empty();
-    let built = Vec::from_iter([Producer, Consumer].into_iter().filter(|kind| module.sources.iter().any(|it| has_site(it, *kind))));
-    let is_counted = |word: &str| !built.is_empty() && CONSTRUCTORS.iter().any(|(_, _, imports, _)| word.to_lowercase().contains(imports) && *imports != "kafka");
+    let built = Vec::from_iter(
+        [Producer, Consumer].into_iter().filter(|kind| module.sources.iter().any(|it| has_site(it, *kind))),
+    );
+    let is_counted = |word: &str| {
+        !built.is_empty()
+            && CONSTRUCTORS
+                .iter()
+                .any(|(_, _, imports, _)| word.to_lowercase().contains(imports) && *imports != "kafka")
+    };
 
     let mut signs = Vec::new();
     for source in &module.sources {
-        let mut kinds = Vec::from_iter([Producer, Consumer].into_iter().zip(TRAFFIC).filter(|(_, parts)| source.mention(parts).is_some()).map(|(kind, _)| kind));
+        let mut kinds = Vec::from_iter(
+            [Producer, Consumer]
+                .into_iter()
+                .zip(TRAFFIC)
+                .filter(|(_, parts)| source.mention(parts).is_some())
+                .map(|(kind, _)| kind),
+        );
         let other = source.token_with(OTHER_LIBRARIES).filter(|it| !is_counted(&it.text));
         let token = other.or_else(|| foreign_import(source, all)).or_else(|| {
             // Any other file that speaks of Kafka counts only if no code builds the client that it seems to use.
@@ -173,20 +228,29 @@ fn foreign_import<'a>(source: &'a Source, all: &[&Source]) -> Option<&'a Token> 
         source.tokens.windows(2).filter(move |pair| pair[0].text == keyword).map(|pair| &pair[1])
     };
     let is_declared = |import: &str| {
-        let mut packages = all.iter().filter_map(|it| it.tokens.windows(2).find(|pair| pair[0].text == "package"));
-        packages.any(|pair| import.split('.').take(2).eq(pair[1].text.split('.').take(2)) && import.starts_with(&pair[1].text))
+        let mut packages =
+            all.iter().filter_map(|it| it.tokens.windows(2).find(|pair| pair[0].text == "package"));
+        packages.any(|pair| {
+            import.split('.').take(2).eq(pair[1].text.split('.').take(2)) && import.starts_with(&pair[1].text)
+        })
     };
     let own = after(source, "package").next().map(|it| Vec::from_iter(it.text.split('.').take(2)).join("."));
     let is_foreign = |it: &&Token| {
         it.text.split('.').any(|part| part == "kafka")
-            && !KNOWN_PACKAGES.split_whitespace().chain(own.as_deref()).any(|known| it.text.starts_with(known))
+            && !KNOWN_PACKAGES
+                .split_whitespace()
+                .chain(own.as_deref())
+                .any(|known| it.text.starts_with(known))
             && !it.text.split('.').any(|part| DATA_ENDS.split(' ').any(|end| part.ends_with(end)))
             && !is_declared(&it.text)
     };
 
     let package = after(source, "import").find(is_foreign).filter(|_| source.is_in(JVM));
     let faust = after(source, "from").chain(after(source, "import")).find(|it| it.text == "faust");
-    let is_route = |it: &&Token| it.kind == Kind::Text && it.text.starts_with("kafka:") && source.mention("apache.camel").is_some();
-    let of_spark = source.calls("format").find(|it| matches!(it.arguments[..], [[only]] if only.text == "kafka"));
+    let is_route = |it: &&Token| {
+        it.kind == Kind::Text && it.text.starts_with("kafka:") && source.mention("apache.camel").is_some()
+    };
+    let of_spark =
+        source.calls("format").find(|it| matches!(it.arguments[..], [[only]] if only.text == "kafka"));
     package.or(faust).or(source.tokens.iter().find(is_route)).or(of_spark.map(|it| &it.arguments[0][0]))
 }

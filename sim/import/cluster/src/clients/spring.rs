@@ -68,9 +68,14 @@ pub(super) fn key(kind: ClientKind, name: &str) -> String {
 /// Lists the settings below `spring.kafka` for one kind of client, in rising precedence.
 pub(super) fn given(settings: &Settings, kind: ClientKind, clients: &mut Clients) -> Vec<Given> {
     let mut given = Given::all(settings.under("spring.kafka.properties"));
-    for Given { setting, .. } in given.extract_if(.., |it| it.name == ISOLATION && kind == ClientKind::Consumer) {
+    for Given { setting, .. } in
+        given.extract_if(.., |it| it.name == ISOLATION && kind == ClientKind::Consumer)
+    {
         let Setting { key: written, place, .. } = setting;
-        let note = format!("{place}: Spring Boot's own default overwrites {written}; write {}", key(kind, ISOLATION));
+        let note = format!(
+            "{place}: Spring Boot's own default overwrites {written}; write {}",
+            key(kind, ISOLATION)
+        );
         clients.notes.harmless().push(note);
     }
 
@@ -110,15 +115,20 @@ pub(super) fn read(app: &Application<'_>, clients: &mut Clients) {
         read_listener(app, *scope, call, clients);
     }
     if listeners.is_empty() {
-        let used_at = app.module.mention(RECEIVERS).or(by_settings(&["spring.kafka.consumer", "spring.kafka.listener"]));
+        let used_at = app
+            .module
+            .mention(RECEIVERS)
+            .or(by_settings(&["spring.kafka.consumer", "spring.kafka.listener"]));
         let topics = Vec::from_iter(app.scopes().flat_map(Scope::subscribed));
         read_factories(app, ClientKind::Consumer, used_at, &topics, clients);
     }
 
-    let used_at = app.module.mention(TEMPLATES).or(by_settings(&["spring.kafka.producer", "spring.kafka.template"]));
+    let used_at =
+        app.module.mention(TEMPLATES).or(by_settings(&["spring.kafka.producer", "spring.kafka.template"]));
     let default_topic = settings.get("spring.kafka.template.default-topic");
     clients.understood.extend(default_topic.iter().map(|it| it.place.clone()));
-    let topics = Vec::from_iter(app.scopes().flat_map(Scope::written).chain(default_topic.map(|it| it.value)));
+    let topics =
+        Vec::from_iter(app.scopes().flat_map(Scope::written).chain(default_topic.map(|it| it.value)));
     read_factories(app, ClientKind::Producer, used_at, &topics, clients);
 
     // An observation may show that a client starts from the files.
@@ -130,8 +140,18 @@ pub(super) fn read(app: &Application<'_>, clients: &mut Clients) {
 }
 
 /// Adds a client for each factory that the code builds, or else one for Spring Boot's if that is used.
-fn read_factories(app: &Application<'_>, kind: ClientKind, used_at: Option<Place>, topics: &[String], clients: &mut Clients) {
-    let class = if kind == ClientKind::Producer { "DefaultKafkaProducerFactory" } else { "DefaultKafkaConsumerFactory" };
+fn read_factories(
+    app: &Application<'_>,
+    kind: ClientKind,
+    used_at: Option<Place>,
+    topics: &[String],
+    clients: &mut Clients,
+) {
+    let class = if kind == ClientKind::Producer {
+        "DefaultKafkaProducerFactory"
+    } else {
+        "DefaultKafkaConsumerFactory"
+    };
     let before = clients.all.len();
     for scope in app.scopes() {
         for call in scope.source.calls(class) {
@@ -190,14 +210,21 @@ fn changers<'a>(app: &Application<'a>, kind: ClientKind) -> Vec<(Scope<'a>, Plac
         let mut words = source.tokens.windows(2).filter(|pair| pair[0].text != "import").map(|pair| &pair[1]);
         let parts = CHANGERS[usize::from(kind == ClientKind::Consumer)];
         let word = words.find(|it| parts.split(' ').any(|part| it.text.contains(part)));
-        let overrides = source.calls("KafkaTemplate").find(|it| kind == ClientKind::Producer && it.arguments.len() > 1);
+        let overrides =
+            source.calls("KafkaTemplate").find(|it| kind == ClientKind::Producer && it.arguments.len() > 1);
         Some((scope, source.place(word.or(overrides.map(|it| it.word))?)))
     };
     app.scopes().filter_map(changer).collect()
 }
 
 /// Builds a client as the application's factories do. `own` are the settings that only this one has.
-fn client(app: &Application<'_>, kind: ClientKind, used_at: &Place, own: Vec<Given>, clients: &mut Clients) -> Client {
+fn client(
+    app: &Application<'_>,
+    kind: ClientKind,
+    used_at: &Place,
+    own: Vec<Given>,
+    clients: &mut Clients,
+) -> Client {
     let changers = changers(app, kind);
     let Some((_, place)) = changers.first() else {
         let mut client = of_files(app, kind, used_at, clients);
@@ -229,8 +256,10 @@ fn of_files(app: &Application<'_>, kind: ClientKind, used_at: &Place, clients: &
     }
 
     // Only Spring Boot's own containers are known to put their offsets into its transactions.
-    let has_own_containers = app.scopes().any(|it| it.source.calls("ConcurrentKafkaListenerContainerFactory").next().is_some());
-    client.is_transactional = !has_own_containers && app.settings.get("spring.kafka.producer.transaction-id-prefix").is_some();
+    let has_own_containers =
+        app.scopes().any(|it| it.source.calls("ConcurrentKafkaListenerContainerFactory").next().is_some());
+    client.is_transactional =
+        !has_own_containers && app.settings.get("spring.kafka.producer.transaction-id-prefix").is_some();
     if let Some(concurrency) = app.settings.get("spring.kafka.listener.concurrency") {
         client.count = concurrency.number().unwrap_or(1);
         clients.understood.insert(concurrency.place);

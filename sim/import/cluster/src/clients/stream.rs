@@ -130,7 +130,9 @@ impl Binding<'_> {
             setting.map(|setting| Given { name: name.to_owned(), setting })
         };
         let mut given = Vec::from_iter(renamed(settings.get(&format!("{binder}.required-acks")), "acks"));
-        given.extend(spring::given(settings, kind, clients).into_iter().filter(|it| it.name != "transactional.id"));
+        given.extend(
+            spring::given(settings, kind, clients).into_iter().filter(|it| it.name != "transactional.id"),
+        );
         given.extend(Given::all(settings.under(&format!("{binder}.configuration"))));
         given.extend(Given::all(settings.under(&format!("{binder}.{role}-properties"))));
         given.retain(|it| it.name != AUTO_COMMIT);

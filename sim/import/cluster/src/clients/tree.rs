@@ -12,8 +12,8 @@ use super::commands::{self, Action};
 use super::containers::{self, Services};
 use super::creations::{self, Creation};
 use super::environments::is_before_production;
-use super::manifests::Manifests;
 use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
+use super::manifests::Manifests;
 use super::settings::{self, Setting};
 use super::{observed, resources, unread};
 use crate::documents::documents;
@@ -212,7 +212,8 @@ impl Tree {
         let root = self.roots.iter().find(|it| it.is_dir()).map_or(Path::new("."), PathBuf::as_path);
         let by_file = TEST_COMMANDS.iter().find(|(file, _)| root.join(file).is_file());
         let has_python = self.modules.iter().flat_map(|it| &it.sources).any(|it| it.is_in("py"));
-        let command = by_file.map_or(if has_python { "pytest" } else { "TEST-COMMAND" }, |(_, command)| command);
+        let command =
+            by_file.map_or(if has_python { "pytest" } else { "TEST-COMMAND" }, |(_, command)| command);
         format!("trial campaign {} -- {command}", shown(root))
     }
 
@@ -339,7 +340,16 @@ impl Tree {
         } else if SETTINGS.contains(&&*ending)
             && (["application", "appsettings"].iter().any(|it| name.starts_with(it))
                 || name.contains("compose")
-                || mentions(&["kafka", "bootstrap", "messaging", "stream", "acks", "broker", "group", "apiversion"]))
+                || mentions(&[
+                    "kafka",
+                    "bootstrap",
+                    "messaging",
+                    "stream",
+                    "acks",
+                    "broker",
+                    "group",
+                    "apiversion",
+                ]))
         {
             self.add_settings(path, root, is_named, &text)?;
         }
@@ -384,7 +394,8 @@ impl Tree {
         }
         all.retain(|it| it.yaml.at(&["apiVersion"]).is_set());
         if !all.is_empty() {
-            let is_deployed = !is_aside(path, root) && !is_before_production(path.strip_prefix(root).unwrap_or(path));
+            let is_deployed =
+                !is_aside(path, root) && !is_before_production(path.strip_prefix(root).unwrap_or(path));
             self.manifests.0.extend(all.into_iter().filter(|_| is_named || is_deployed));
             return Ok(());
         }

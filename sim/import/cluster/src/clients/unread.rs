@@ -79,8 +79,7 @@ pub(super) fn shows_settings(path: &Path, text: &str) -> bool {
     let is_applications = ["application", "appsettings"].iter().any(|it| name.starts_with(it));
     let has_client = bare.contains("bootstrapservers") && bare.contains("groupid");
     let concerns_kafka = bare.contains("kafka") || bare.contains("bootstrapservers");
-    concerns_kafka
-        && (is_applications || has_client || names_setting(text))
+    concerns_kafka && (is_applications || has_client || names_setting(text))
 }
 
 pub(super) fn is_comment(line: &str) -> bool {

@@ -49,8 +49,11 @@ pub(super) fn stated(texts: &[(PathBuf, String)]) -> Vec<Stated> {
     for (file, words) in &texts {
         for (index, word) in words.iter().enumerate() {
             let Some(name) = setting_in(word.text).or(variables.get(word.text).copied()) else { continue };
-            let Some(next) = words[index + 1..].iter().take(4).find(|it| !FILLERS.contains(&it.text)) else { continue };
-            let is_compared = ["==", "!=", "<", ">"].iter().any(|it| next.marks.replace("=>", "").contains(it));
+            let Some(next) = words[index + 1..].iter().take(4).find(|it| !FILLERS.contains(&it.text)) else {
+                continue;
+            };
+            let is_compared =
+                ["==", "!=", "<", ">"].iter().any(|it| next.marks.replace("=>", "").contains(it));
 
             let value = plain_value(name, next.text.rsplit('.').next().unwrap_or_default());
             if !is_compared && (value.is_some() || next.text == FROM_ELSEWHERE) {
@@ -77,7 +80,8 @@ impl Clients {
                 None => format!("takes {name} from another resource"),
             };
 
-            let is_taken = self.is_read_exactly(named_at) || [named_at, place].iter().any(|it| self.understood.contains(*it));
+            let is_taken = self.is_read_exactly(named_at)
+                || [named_at, place].iter().any(|it| self.understood.contains(*it));
             if !is_taken && seen.insert((&place.file, name)) {
                 let note = format!(
                     "{named_at} {what}, and Trial cannot tell which client gets it; if one does, give it that value \

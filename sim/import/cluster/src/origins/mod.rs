@@ -146,13 +146,19 @@ impl Origins {
 
     /// Returns the command that tests an application's code.
     pub fn code_test(&self) -> Option<String> {
-        let first = self.clients.iter().find(|it| it.kind == ClientKind::Consumer).or(self.clients.first())?;
+        let first =
+            self.clients.iter().find(|it| it.kind == ClientKind::Consumer).or(self.clients.first())?;
         let topic = |kind, flag: &str| {
             let own = self.clients.iter().filter(|it| it.kind == kind && it.owner == first.owner);
-            let name = own.flat_map(|it| &it.topics).find(|it| kind == first.kind || !first.topics.contains(it));
+            let name =
+                own.flat_map(|it| &it.topics).find(|it| kind == first.kind || !first.topics.contains(it));
             name.map_or_else(|| format!(" {flag} TOPIC"), |name| format!(" {flag} {name}"))
         };
-        Some(format!("trial test{}{} -- COMMAND", topic(ClientKind::Consumer, "--in"), topic(ClientKind::Producer, "--out")))
+        Some(format!(
+            "trial test{}{} -- COMMAND",
+            topic(ClientKind::Consumer, "--in"),
+            topic(ClientKind::Producer, "--out")
+        ))
     }
 
     /// Turns a fix that was tried on `scenario` into changes of the user's files.

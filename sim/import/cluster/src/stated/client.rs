@@ -81,7 +81,10 @@ impl StatedClient {
             topics: client.topics.clone(),
             given: given.map(|(name, setting)| (name.clone(), setting.value.clone())).collect(),
             defaults: defaults_of(client),
-            is_whole: !client.config.values().any(|setting| matches!(setting.origin, Origin::Unknown(_) | Origin::Unseen)),
+            is_whole: !client
+                .config
+                .values()
+                .any(|setting| matches!(setting.origin, Origin::Unknown(_) | Origin::Unseen)),
             is_transactional: client.is_transactional && client.kind == ClientKind::Producer,
         }
     }

@@ -81,7 +81,11 @@ impl StatedCluster {
         let family = match clients.all.first() {
             Some(client) if client.library.is_librdkafka() => Some(ClientFamily::Librdkafka),
             // A file of properties alone does not show its library.
-            Some(client) if clients.has_application && matches!(client.library, Library::Java | Library::Java4) => Some(ClientFamily::Java),
+            Some(client)
+                if clients.has_application && matches!(client.library, Library::Java | Library::Java4) =>
+            {
+                Some(ClientFamily::Java)
+            }
             _ => None,
         };
 

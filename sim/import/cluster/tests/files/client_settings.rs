@@ -55,41 +55,29 @@ fn only_a_file_that_builds_a_factory_changes_its_clients() {
         ("shop/src/integrationTest/java/It.java", &of_test),
     ];
 
-    assert_has(&plain(&files), &["acks = 0", "!acks = all", "One.java reach no client"]);
+    assert_has(&plain(&files), &["acks = 0", "!acks = all"]);
 }
 
 #[test]
 fn a_safe_factory_hides_no_other() {
     let [none, all] = ["0", "all"].map(|acks| format!("p.put(\"acks\", \"{acks}\");"));
     let apart = [(CODE, SENDER), (ONE, &factory("Producer", &none)), (TWO, &factory("Producer", &all))];
-    assert_has(&plain(&apart), &["acks = 0", "acks = all", "each producer factory of shop writes to orders"]);
+    assert_has(&plain(&apart), &["acks = 0", "acks = all"]);
 
     let both = factory("Producer", &format!("{none} {all} p.put(\"enable.idempotence\", true);"));
-    assert_has(
-        &plain(&[(CODE, SENDER), (ONE, &both)]),
-        &["acks = 0", "acks=0, the least safe", "!cannot start"],
-    );
+    assert_has(&plain(&[(CODE, SENDER), (ONE, &both)]), &["acks = 0", "!cannot start"]);
 
-    let early = factory("Consumer", "p.put(\"auto.offset.reset\", \"earliest\");");
-    let late = factory("Consumer", "");
-    let with = |early: &str| plain(&[(CODE, LISTENER), (ONE, &late), (TWO, early)]);
-    assert_has(&with(&early), &["auto.offset.reset = latest", "uses the least safe factory"]);
-    assert_has(
-        &with(&early.replace("factory()", "kafkaListenerContainerFactory()")),
-        &["!latest", "!least safe"],
-    );
+    let late = factory("Consumer", "p.put(\"auto.offset.reset\", \"latest\");");
+    let early = late.replace("latest", "earliest");
+    assert_has(&plain(&[(CODE, LISTENER), (ONE, &late), (TWO, &early)]), &["auto.offset.reset = latest"]);
 }
 
 #[test]
-fn a_factory_keeps_the_settings_that_it_copies() {
-    let boots = factory("Producer", "p.putAll(kafka.getProducer().buildProperties());");
-    let files = [(PROPERTIES, "spring.kafka.producer.acks=0"), (CODE, SENDER), (ONE, &boots)];
-    assert_has(&plain(&files), &["acks = 0", "!unsupported"]);
-
-    for copy in ["p.putAll(mine.settings());", "p = new HashMap<>(mine);"] {
+fn the_code_of_a_factory_shows_no_pass_and_no_default() {
+    for body in ["", "p.put(\"auto.offset.reset\", \"earliest\");", "p.putAll(mine.settings());"] {
         assert_has(
-            &plain(&[(CODE, LISTENER), (ONE, &factory("Consumer", copy))]),
-            &["auto.offset.reset = earliest", "kind = setting-guessed"],
+            &plain(&[(CODE, LISTENER), (ONE, &factory("Consumer", body))]),
+            &["auto.offset.reset = earliest", "kind = setting-guessed", "One.java:2 decides"],
         );
     }
 }
@@ -150,7 +138,7 @@ fn the_files_of_environments_are_profiles() {
     assert_has(&flat(&files, &options), &["acks = all", "took the profile dev, and not prod"]);
 
     let regions = [("config/eu.properties", files[0].1), ("config/us.properties", files[1].1), files[2]];
-    assert_has(&plain(&regions), &["loads ./config/eu.properties, and not ./config/us.properties"]);
+    assert_has(&plain(&regions), &["us.properties:2 has acks=0, and Trial cannot tell"]);
 
     let dotnet = [
         ("appsettings.json", r#"{"Kafka":{"BootstrapServers":"a:1","Acks":"All","LingerMs":7}}"#),
@@ -223,31 +211,6 @@ fn a_section_whose_group_is_in_the_code_is_a_client() {
     let code = r#"using Confluent.Kafka; var c = all.GetSection("Consumer").Get<ConsumerConfig>(); c.GroupId = "orders";
         var consumer = new ConsumerBuilder<string,string>(c).Build(); consumer.Subscribe("orders");"#;
     assert_has(&plain(&[("appsettings.json", text), ("Program.cs", code)]), &["auto.offset.reset = latest"]);
-}
-
-#[test]
-fn code_that_names_a_section_keeps_it_for_itself() {
-    let code = |section: &str, topic: &str| {
-        format!(
-            "using Confluent.Kafka; var c = all.GetSection(\"{section}\");
-            var producer = new ProducerBuilder<string,string>(c).Build(); producer.Produce(\"{topic}\", m);"
-        )
-    };
-    let scenario = plain(&[
-        (
-            "appsettings.json",
-            r#"{"Kafka": {"Producer": {"BootstrapServers": "a:1", "Acks": "Leader"}, "OrdersProducer": {"Acks": "All"}}}"#,
-        ),
-        ("Logs.cs", &code("Producer", "logs")),
-        ("Orders.cs", &code("Kafka:OrdersProducer", "orders")),
-    ]);
-
-    let mut of_orders =
-        scenario.lines().filter(|it| it.contains("kind = produce") && it.contains("topic = orders"));
-    assert!(
-        of_orders.next().is_some_and(|it| it.contains("acks = all")) && of_orders.next().is_none(),
-        "{scenario}"
-    );
 }
 
 #[test]

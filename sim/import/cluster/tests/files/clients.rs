@@ -200,7 +200,7 @@ fn librdkafka_has_its_own_defaults() {
     );
     let code = (
         "app.py",
-        "from confluent_kafka import Producer, Consumer\ntopic = 'buys'\nProducer(c).produce(topic, 1)\nConsumer(c).subscribe([topic])",
+        "from confluent_kafka import Producer\ntopic = 'buys'\nProducer({'bootstrap.servers': a}).produce(topic, 1)",
     );
     let javas = ("consumer.properties", "bootstrap.servers=a:1\ngroup.id=readers\ntopic=buys");
 
@@ -227,7 +227,7 @@ fn the_settings_of_another_library_give_no_client() {
 
     assert_has(
         &plain(&[settings, ("app.py", "from kafka import KafkaConsumer")]),
-        &["found no Kafka cluster", "kafka-python in"],
+        &["found no Kafka cluster", "app.py:1 may have"],
     );
     assert_has(&plain(&[streams]), &["found no Kafka cluster"]);
 }

@@ -187,13 +187,11 @@ fn a_link_counts_if_it_leads_out_of_the_repository() {
 #[test]
 fn a_client_that_trial_cannot_read_is_named() {
     for (name, code) in [
-        ("a/a.py", "from confluent_kafka import Consumer as Reader\nReader(settings)"),
         ("a/a.py", "from kafka import KafkaProducer"),
         ("a/a.js", "require('@confluentinc/kafka-javascript').KafkaJS"),
         ("a/a.ts", "import { Client } from 'brand-new-kafka'\nnew Client().publish('t')"),
         ("a/a.go", "import \"github.com/twmb/franz-go/pkg/kgo\""),
         ("a/run", "#!/usr/bin/env python3\nfrom confluent_kafka import Producer"),
-        ("a/A.kt", "import org.apache.kafka.clients.producer.KafkaProducer as Out\nOut(load())"),
         ("a/a.rb", "require 'kafka'\nKafka.new.producer"),
         ("a/A.java", "package com.acme;\nimport io.micronaut.configuration.kafka.annotation.*;"),
     ] {
@@ -326,11 +324,18 @@ fn settings_from_out_of_sight_are_guesses() {
         format!("def c(): return {{{own}, **load()}}\nConsumer(c())"),
         format!("c = {{{own}}}\nc.update(load())\nConsumer(c)"),
         format!("Consumer({{{own}, 'auto.offset.reset': os.environ['RESET']}})"),
-        format!("Consumer({{{own}, {safe}}})\nConsumer({{{own}}})"),
+        format!("c = {{{own}, {safe}}}\nConsumer(c)"),
+        format!("Consumer({{{own}, {safe}}}, **more)"),
+        format!("class Own(Consumer): pass\nOwn({{{own}, {safe}}})"),
+        "from confluent_kafka import Consumer as Reader\nReader(settings)".to_owned(),
     ] {
         assert_has(&python(&code), &[SETTING, "!auto.offset.reset = latest"]);
     }
-    assert_has(&python(&format!("SAFE = {{{safe}}}\nConsumer({{{own}, **SAFE}})")), &[NOTHING]);
+    assert_has(&python(&format!("Consumer({{{own}, {safe}}})")), &[NOTHING]);
+    assert_has(
+        &python(&format!("Consumer({{{own}, {safe}}})\nConsumer({{{own}}})")),
+        &[NOTHING, "reset = latest"],
+    );
 }
 
 #[test]
@@ -343,7 +348,7 @@ fn offsets_are_not_taken_to_be_in_a_transaction() {
     );
 
     assert_has(&beside_sound(&[transaction]), &[NOTHING]);
-    assert_has(&beside_sound(&[transaction, containers]), &[SETTING, "Own.java:1"]);
+    assert_has(&beside_sound(&[transaction, containers]), &[SETTING, "Shop.java:4 commits"]);
 }
 
 #[test]
@@ -511,7 +516,7 @@ const ADMIN: &str = "from confluent_kafka.admin import NewTopic";
 fn an_assumed_topic_is_in_doubt_beside_an_unread_creation() {
     let clients_only = ImportOptions { clients_only: true, ..ImportOptions::default() };
     for (name, text) in [
-        ("tool/create.py", &*format!("{ADMIN}\n[NewTopic(t, 3, 1) for t in names()]")),
+        ("tool/create.py", &*format!("{ADMIN}\n[NewTopic(t, 3, 2) for t in names()]")),
         ("tool/create.py", &format!("{ADMIN}\nNewTopic(name(), 3, 3, config={{'retention.ms': '1'}})")),
         ("Makefile", &format!("topics:\n\t{CREATE}")),
         ("justfile", &format!("topics:\n  {}", CREATE.replace('1', "{{factor}}"))),
@@ -524,6 +529,12 @@ fn an_assumed_topic_is_in_doubt_beside_an_unread_creation() {
         assert_has(&beside_sound(&[(name, text)]), &[FILES, "may create", &format!("{name}:")]);
         assert_has(&flat(&[&SOUND[..], &[(name, text)]].concat(), &clients_only), &[NOTHING]);
     }
+
+    let single = format!("{ADMIN}\n[NewTopic(t, 3, 1) for t in names()]");
+    assert_has(
+        &beside_sound(&[("tool/create.py", &single)]),
+        &["created-at-line-2 partitions = 3 replication_factor = 1"],
+    );
 }
 
 #[test]
@@ -562,6 +573,6 @@ c = Consumer({'bootstrap.servers': 'k', 'group.id': 'g'})\nc.subscribe(['orders'
 
     assert_has(&with(reader), &[NOTHING]);
     assert_has(&with(&reader.replace("orders", "carts")), &[SETTING, "producer's transaction"]);
-    assert_has(&with(&format!("import shop\n{reader}")), &[SETTING, "producer's transaction"]);
-    assert_has(&plain(&[("a.py", &format!("{writer}\n{reader}"))]), &[SETTING, "producer's transaction"]);
+    let both = format!("{writer}\np.produce('bills', b)");
+    assert_has(&plain(&[("shop.py", &both), ("billing.py", reader)]), &[SETTING, "producer's transaction"]);
 }

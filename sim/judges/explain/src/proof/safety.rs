@@ -70,6 +70,8 @@ pub(super) fn detects_failures(name: &str) -> bool {
 /// Returns true if going from one value to the other gives up safety.
 pub(super) fn weakens(name: &str, from: &str, to: &str) -> bool {
     let number = |value: &str| value.parse::<i64>().ok();
+    // Under a promise, a consumer without the setting has Kafka's default.
+    let to = if name == "auto.offset.reset" && to == UNSET { "latest" } else { to };
     if let Some((_, default, grades)) = GRADED.iter().find(|(known, ..)| *known == name) {
         // Other spellings, such as acks=-1, and `none` for a reset, are as safe as it gets.
         let grade = |value: &str| {

@@ -89,7 +89,8 @@ impl FileAdvice {
 impl Defect {
     /// Joins the mistake and its changes.
     pub fn in_one_line(&self) -> String {
-        Vec::from_iter([self.what.clone()].into_iter().chain(self.changes.iter().map(FileAdvice::to_string))).join(" ")
+        Vec::from_iter([self.what.clone()].into_iter().chain(self.changes.iter().map(FileAdvice::to_string)))
+            .join(" ")
     }
 }
 
@@ -101,7 +102,11 @@ impl ImportFacts {
         totals.extend((!self.assumed.is_empty()).then(|| total("assumed", self.assumed.join("; "), None)));
         totals.extend(self.hint.iter().filter(|_| has_failed).map(|it| total("hint", it.clone(), None)));
         if let Some(command) = self.code_test.as_ref().filter(|_| !has_failed) {
-            totals.push(total("your code", "is not covered by this; to test it, run".to_owned(), Some(command)));
+            totals.push(total(
+                "your code",
+                "is not covered by this; to test it, run".to_owned(),
+                Some(command),
+            ));
         }
         totals
     }

@@ -70,7 +70,10 @@ impl CampaignSummary {
             format!(
                 "{failed} under {faults} of this shard. Only `trial campaign merge` judges the guarantee."
             )
-        } else if self.import.as_ref().is_some_and(|it| it.code_test.is_some()) && self.evidence.promise.is_some() && sentences.is_empty() {
+        } else if self.import.as_ref().is_some_and(|it| it.code_test.is_some())
+            && self.evidence.promise.is_some()
+            && sentences.is_empty()
+        {
             format!("The settings kept the guarantee under {faults}.")
         } else if self.evidence.promise.is_some() && sentences.is_empty() {
             format!("The guarantee held under {faults}.")

@@ -75,7 +75,9 @@ impl Reader {
                 self.is_in_dump = true;
             } else if let Some((_, rest)) = line.split_once("|CONF|") {
                 self.read_librdkafkas(rest, place());
-            } else if self.is_in_dump && let Some((name, value)) = pair(line) {
+            } else if self.is_in_dump
+                && let Some((name, value)) = pair(line)
+            {
                 self.read_javas(name, value);
             } else {
                 self.is_in_dump = false;

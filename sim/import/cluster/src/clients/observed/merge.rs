@@ -14,9 +14,11 @@ use trial_client::properties::ClientKind;
 use trial_import_inputs::files::shown;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{FILE_NAME, Library, Observed, Owner};
+use super::{FILE_NAME, Library, Observed, Owner, Role};
 use crate::Place;
-use crate::clients::client::{AUTO_COMMIT, Client, InForce, Offsets, Origin, STORE, Spelling, is_safety, is_valid, risk, safety_names};
+use crate::clients::client::{
+    AUTO_COMMIT, Client, InForce, Offsets, Origin, STORE, Spelling, is_safety, is_valid, risk, safety_names,
+};
 use crate::clients::settings::Setting;
 use crate::clients::tree::{Module, Tree, small_text};
 use crate::clients::values::Stated;
@@ -57,10 +59,15 @@ impl Evidence<'_> {
 
     fn pairing<'a>(&'a self, seen: &'a Observed) -> Pairing<'a> {
         let built_at = Vec::from_iter(seen.built_at.iter().map(|it| self.place(&it.file, it.line)));
-        let inner = seen.listener.as_ref().or(seen.built_at.first().map(|it| &it.file)).or(seen.folder.as_ref());
+        let inner =
+            seen.listener.as_ref().or(seen.built_at.first().map(|it| &it.file)).or(seen.folder.as_ref());
         let around = |path: &String| {
             let path = self.root.join(path);
-            self.tree.modules.iter().filter(|it| path.starts_with(&it.folder)).max_by_key(|it| it.folder.as_os_str().len())
+            self.tree
+                .modules
+                .iter()
+                .filter(|it| path.starts_with(&it.folder))
+                .max_by_key(|it| it.folder.as_os_str().len())
         };
         Pairing { evidence: self, seen, built_at, module: inner.and_then(around) }
     }
@@ -68,21 +75,41 @@ impl Evidence<'_> {
     /// Hashes what may decide a client's settings and is not read exactly: its code, stated values, and the libraries' versions.
     pub fn digest(&self, seen: &Observed, clients: &Clients) -> String {
         let Pairing { built_at, module, .. } = self.pairing(seen);
-        let modules = Vec::from_iter(self.tree.modules.iter().filter(|it| module.is_none_or(|own| own.folder == it.folder)));
-        let is_near = |file: &str| module.is_none_or(|it| Path::new(file).starts_with(it.folder.strip_prefix(".").unwrap_or(&it.folder)));
+        let modules = Vec::from_iter(
+            self.tree.modules.iter().filter(|it| module.is_none_or(|own| own.folder == it.folder)),
+        );
+        let is_near = |file: &str| {
+            module.is_none_or(|it| {
+                Path::new(file).starts_with(it.folder.strip_prefix(".").unwrap_or(&it.folder))
+            })
+        };
 
-        let open = clients.all.iter().filter(|it| built_at.is_empty() && it.kind == seen.kind.kind()).filter_map(|it| it.unseen_at.as_ref());
+        let open = clients
+            .all
+            .iter()
+            .filter(|it| built_at.is_empty() && it.kind == seen.kind.kind())
+            .filter_map(|it| it.unseen_at.as_ref());
         let signs = clients.signs.iter().filter(|_| built_at.is_empty()).map(|(_, sign)| &sign.place);
         let mut text = String::new();
-        for place in built_at.iter().chain(open).chain(signs).filter(|it| built_at.contains(it) || is_near(&it.file)) {
-            text.extend(small_text(Path::new(&place.file)).lines().map(|line| format!("{}\n", line.trim_end())));
+        for place in
+            built_at.iter().chain(open).chain(signs).filter(|it| built_at.contains(it) || is_near(&it.file))
+        {
+            text.extend(
+                small_text(Path::new(&place.file)).lines().map(|line| format!("{}\n", line.trim_end())),
+            );
         }
-        for Stated { name, value, .. } in self.stated.iter().filter(|it| is_near(&it.place.file) && !clients.is_read_exactly(&it.place)) {
+        for Stated { name, value, .. } in
+            self.stated.iter().filter(|it| is_near(&it.place.file) && !clients.is_read_exactly(&it.place))
+        {
             text += &format!("{name}={value:?}\n");
         }
         for module in modules {
             let lines = module.build.lines().chain(module.parent_builds.lines());
-            text.extend(lines.filter(|line| ["kafka", "sarama", "franz"].iter().any(|it| line.contains(it))).map(str::trim));
+            text.extend(
+                lines
+                    .filter(|line| ["kafka", "sarama", "franz"].iter().any(|it| line.contains(it)))
+                    .map(str::trim),
+            );
         }
         format!("{:016x}", xxh3_64(text.as_bytes()))
     }
@@ -96,7 +123,8 @@ impl Clients {
         for seen in evidence.observed {
             let pairing = evidence.pairing(seen);
             let partners = pairing.partners(&self.all, &all);
-            let is_exact = !partners.is_empty() && partners.iter().all(|it| self.all[*it].unseen_at.is_none());
+            let is_exact =
+                !partners.is_empty() && partners.iter().all(|it| self.all[*it].unseen_at.is_none());
             if seen.log.is_none() && !is_exact && seen.digest != evidence.digest(seen, self) {
                 has_changed = true;
             } else if !partners.is_empty() {
@@ -107,43 +135,61 @@ impl Clients {
         }
 
         // A test that passes its own values says nothing against another that has seen production's.
-        let settled = Vec::from_iter(all.iter().filter(|it| it.doubts.is_empty()).filter_map(|it| it.partner));
+        let settled =
+            Vec::from_iter(all.iter().filter(|it| it.doubts.is_empty()).filter_map(|it| it.partner));
         all.retain(|it| it.doubts.is_empty() || it.partner.is_none_or(|index| !settled.contains(&index)));
         self.replace_with(all, evidence);
 
         if has_changed {
-            let note = format!("the code or the settings of a client have changed since {FILE_NAME} was written; run `{}` again", self.command);
+            let note = format!(
+                "the code or the settings of a client have changed since {FILE_NAME} was written; run `{}` again",
+                self.command
+            );
             self.notes.add(Gap::Setting, note);
         }
     }
 
     fn replace_with(&mut self, all: Vec<Merged>, evidence: &Evidence<'_>) {
         let has_tests = evidence.observed.iter().any(|it| it.log.is_none()) || evidence.observed.is_empty();
-        let (lacking, remedy) = if has_tests { ("the tests never used", "add a test that does") } else { ("the log does not show", "add the log of its start") };
+        let (lacking, remedy) = if has_tests {
+            ("the tests never used", "add a test that does")
+        } else {
+            ("the log does not show", "add the log of its start")
+        };
         for (index, mut client) in std::mem::take(&mut self.all).into_iter().enumerate() {
             if all.iter().any(|it| it.partner == Some(index)) {
                 continue;
             }
 
             let place = client.place();
-            self.notes.add(Gap::Client, format!("{lacking} the {} of {place} as it is now; {remedy}", role(client.kind)));
+            self.notes.add(
+                Gap::Client,
+                format!("{lacking} the {} of {place} as it is now; {remedy}", role(client.kind)),
+            );
             client.unseen_at = None;
             self.all.push(client);
         }
 
         let alone = Vec::from_iter(all.iter().filter(|it| it.partner.is_none()).map(|it| &it.client));
         self.signs.retain(|(owner, sign)| {
-            let has = |kind: Option<&ClientKind>| all.iter().any(|it| it.client.owner == *owner && kind.is_none_or(|kind| it.client.kind == *kind));
-            let is_seen = if sign.kinds.is_empty() { has(None) } else { alone.iter().any(|it| it.owner == *owner) };
+            let has = |kind: Option<&ClientKind>| {
+                all.iter()
+                    .any(|it| it.client.owner == *owner && kind.is_none_or(|kind| it.client.kind == *kind))
+            };
+            let is_seen =
+                if sign.kinds.is_empty() { has(None) } else { alone.iter().any(|it| it.owner == *owner) };
             !(is_seen && sign.kinds.iter().all(|kind| has(Some(kind))))
         });
 
         for Merged { client, doubts, .. } in all {
             doubts.into_iter().for_each(|doubt| self.assume(Gap::Setting, doubt));
-            let taken = client.config.values().filter_map(|it| if let Origin::Set(setting) = &it.origin { Some(&setting.place) } else { None });
+            let taken = client.config.values().filter_map(|it| {
+                if let Origin::Set(setting) = &it.origin { Some(&setting.place) } else { None }
+            });
             self.understood.extend(taken.cloned());
             // A line with this very value is explained, even if Trial cannot say that it is the one which counts.
-            let explained = evidence.stated.iter().filter(|it| it.value.is_some() && client.value(it.name) == it.value);
+            let explained =
+                evidence.stated.iter().filter(|it| it.value.is_some() && client.value(it.name) == it.value);
             self.understood.extend(explained.map(|it| it.place.clone()));
 
             if !self.all.iter().any(|known| known.is_like(&client)) {
@@ -159,11 +205,15 @@ impl Pairing<'_> {
     fn partners(&self, clients: &[Client], merged: &[Merged]) -> Vec<usize> {
         let seen = self.seen;
         let among = |is_meant: &dyn Fn(&Client) -> bool| {
-            Vec::from_iter((0..clients.len()).filter(|at| clients[*at].kind == seen.kind.kind() && is_meant(&clients[*at])))
+            Vec::from_iter(
+                (0..clients.len())
+                    .filter(|at| clients[*at].kind == seen.kind.kind() && is_meant(&clients[*at])),
+            )
         };
         let is_in_module = |it: &Client| self.module.is_none_or(|module| module.name == it.owner);
         let nearest = self.built_at.iter().find_map(|own| {
-            let places = clients.iter().filter(|it| it.kind == seen.kind.kind()).filter_map(|it| it.built_at.as_ref());
+            let places =
+                clients.iter().filter(|it| it.kind == seen.kind.kind()).filter_map(|it| it.built_at.as_ref());
             places.filter(|it| it.file == own.file).min_by_key(|it| it.line.abs_diff(own.line))
         });
 
@@ -181,7 +231,8 @@ impl Pairing<'_> {
         }
 
         let narrowed = |is_meant: &dyn Fn(&Client) -> bool| {
-            Some(Vec::from_iter(candidates.iter().copied().filter(|at| is_meant(&clients[*at])))).filter(|it| !it.is_empty())
+            Some(Vec::from_iter(candidates.iter().copied().filter(|at| is_meant(&clients[*at]))))
+                .filter(|it| !it.is_empty())
         };
         let shares_topic = |it: &Client| it.topics.iter().any(|topic| seen.topics.contains(topic));
         let shares_group = |it: &Client| it.group.is_some() && it.group == seen.group;
@@ -191,7 +242,9 @@ impl Pairing<'_> {
             .unwrap_or(candidates.clone());
 
         // One factory serves all producers of a framework. Any other client shows only itself.
-        let is_shared = |at: &usize| clients[*at].kind == ClientKind::Producer && clients[*at].spelling == Spelling::SpringBoot;
+        let is_shared = |at: &usize| {
+            clients[*at].kind == ClientKind::Producer && clients[*at].spelling == Spelling::SpringBoot
+        };
         if nearest.is_some() && seen.listener.is_none() {
             return fitting;
         }
@@ -207,7 +260,10 @@ impl Pairing<'_> {
     /// Returns true if it counts although no file or code suggests it.
     fn stands_alone(&self, clients: &Clients) -> bool {
         let has_sign = clients.signs.iter().any(|(owner, _)| self.module.is_none_or(|it| it.name == *owner));
-        let has_worked = !self.seen.topics.is_empty() || self.seen.log.is_some();
+        // Java's frameworks build a producer only to use it, and the requests of an original broker's clients are not seen.
+        let is_lazy = self.seen.library == Library::Java
+            && (self.seen.kind == Role::Producer || self.seen.group.is_some());
+        let has_worked = !self.seen.topics.is_empty() || self.seen.log.is_some() || is_lazy;
         has_worked && (self.seen.owner == Owner::Application || has_sign)
     }
 
@@ -244,7 +300,11 @@ impl Pairing<'_> {
             } else if let Err(why) = self.settle(name, suggested, &mut merged.client) {
                 merged.client.make_unseen(name);
                 let value = merged.client.value(name).unwrap_or_default();
-                merged.doubts.push(format!("{name}={value} for the {} of {}, since {why}", role(merged.client.kind), merged.client.home));
+                merged.doubts.push(format!(
+                    "{name}={value} for the {} of {}, since {why}",
+                    role(merged.client.kind),
+                    merged.client.home
+                ));
             }
         }
 
@@ -266,13 +326,21 @@ impl Pairing<'_> {
         let seen = self.seen;
         let kind = seen.kind.kind();
         let sign = clients.signs.iter().find(|(owner, _)| self.module.is_none_or(|it| it.name == *owner));
-        let owner = suggested.map(|it| &it.owner).or(self.module.map(|it| &it.name)).or(sign.map(|(owner, _)| owner));
+        let owner =
+            suggested.map(|it| &it.owner).or(self.module.map(|it| &it.name)).or(sign.map(|(owner, _)| owner));
         let owner = owner.map_or("the application", String::as_str);
 
-        let of_boot = clients.of_boot.iter().find(|it| seen.from_spring_boot && it.owner == owner && it.kind == kind);
+        let of_boot =
+            clients.of_boot.iter().find(|it| seen.from_spring_boot && it.owner == owner && it.kind == kind);
         let mut client = of_boot.cloned().unwrap_or_else(|| {
-            let places = [self.built_at.first(), suggested.map(|it| &it.home), sign.map(|(_, it)| &it.place), seen.log.as_ref()];
-            let home = places.into_iter().flatten().next().cloned().unwrap_or(self.evidence.place(FILE_NAME, 1));
+            let places = [
+                self.built_at.first(),
+                suggested.map(|it| &it.home),
+                sign.map(|(_, it)| &it.place),
+                seen.log.as_ref(),
+            ];
+            let home =
+                places.into_iter().flatten().next().cloned().unwrap_or(self.evidence.place(FILE_NAME, 1));
             let spelling = suggested.map(|it| &it.spelling).filter(|it| **it == Spelling::DotNet);
             let mut client = Client::new(owner, kind, home, spelling.cloned().unwrap_or(Spelling::Code));
             let library = suggested.map(|it| it.library).filter(|_| seen.library == Library::Other);
@@ -309,7 +377,9 @@ impl Pairing<'_> {
     /// Overrules an exact reading of the files where the client has shown that something else decides.
     fn correct(&self, name: &str, client: &mut Client) {
         let seen = self.seen;
-        let Some(value) = seen.settings.get(name).filter(|it| client.effective(name) != Some(it)) else { return };
+        let Some(value) = seen.settings.get(name).filter(|it| client.effective(name) != Some(it)) else {
+            return;
+        };
         let origin = client.config.get(name).map(|it| &it.origin);
         let is_less_safe = risk(name, value) > client.effective(name).and_then(|own| risk(name, own));
 
@@ -333,9 +403,14 @@ impl Pairing<'_> {
     fn settle(&self, name: &str, suggested: Option<&Client>, client: &mut Client) -> Result<(), String> {
         let seen = self.seen;
         let is_of_boot = client.spelling == Spelling::SpringBoot && !self.is_given(name);
-        let is_of_files = client.config.get(name).is_some_and(|it| matches!(it.origin, Origin::Set(_) | Origin::Unknown(_)));
-        let in_code = suggested.iter().flat_map(|it| &it.stated).filter(|(own, _)| own == name).map(|(_, it)| it);
-        let (variables, mut stated): (Vec<&InForce>, Vec<&InForce>) = in_code.partition(|it| matches!(it.origin, Origin::Unknown(_)));
+        let is_of_files = client
+            .config
+            .get(name)
+            .is_some_and(|it| matches!(it.origin, Origin::Set(_) | Origin::Unknown(_)));
+        let in_code =
+            suggested.iter().flat_map(|it| &it.stated).filter(|(own, _)| own == name).map(|(_, it)| it);
+        let (variables, mut stated): (Vec<&InForce>, Vec<&InForce>) =
+            in_code.partition(|it| matches!(it.origin, Origin::Unknown(_)));
         let is_on_stack = |it: &&InForce| matches!(&it.origin, Origin::Set(own) if self.built_at.iter().any(|place| place.file == own.place.file));
         if stated.iter().any(is_on_stack) {
             stated.retain(is_on_stack);
@@ -353,10 +428,14 @@ impl Pairing<'_> {
         let Some(value) = seen.settings.get(name).cloned().or(default) else {
             // Only librdkafka's offsets depend on a setting that no request shows. The other libraries leave that to the code.
             let is_needed = match name {
-                STORE => client.library == Library::Librdkafka && seen.settings.get(AUTO_COMMIT).is_none_or(|it| it == "true"),
+                STORE => {
+                    client.library == Library::Librdkafka
+                        && seen.settings.get(AUTO_COMMIT).is_none_or(|it| it == "true")
+                }
                 _ => name != AUTO_COMMIT && client.is_judged(),
             };
-            let hint = if client.library == Library::Librdkafka { " (a log with debug=conf does)" } else { "" };
+            let hint =
+                if client.library == Library::Librdkafka { " (a log with debug=conf does)" } else { "" };
             return if is_needed { Err(format!("its requests did not show that{hint}")) } else { Ok(()) };
         };
 
@@ -376,13 +455,17 @@ impl Pairing<'_> {
         }
 
         // A value that another client has is not this one's.
-        let is_explained = |other: &str| self.evidence.observed.iter().any(|it| it.settings.get(name).is_some_and(|own| own == other));
+        let is_explained = |other: &str| {
+            self.evidence.observed.iter().any(|it| it.settings.get(name).is_some_and(|own| own == other))
+        };
         stated.retain(|it| it.value != value && !is_explained(&it.value));
         let is_of_tests = is_given && seen.also_in_tests.contains(name);
         if let Some(worst) = stated.into_iter().max_by_key(|it| risk(name, &it.value)) {
             return match &worst.origin {
                 _ if is_of_tests || risk(name, &worst.value) > risk(name, value) => Ok(worst.clone()),
-                Origin::Set(own) if seen.log.is_none() => Err(format!("it ran with {value}, but {} has {}", own.place, worst.value)),
+                Origin::Set(own) if seen.log.is_none() => {
+                    Err(format!("it ran with {value}, but {} has {}", own.place, worst.value))
+                }
                 _ => Ok(self.as_seen(name, value)),
             };
         }
@@ -393,13 +476,19 @@ impl Pairing<'_> {
         let is_risky = risk(name, value).is_some();
         match (&same[..], contrary) {
             _ if seen.log.is_some() => Ok(self.as_seen(name, value)),
-            _ if seen.owner == Owner::Unknown && is_risky => Err(format!("the one with {value} may be a test's own")),
-            ([], _) if is_of_tests => Err(format!("only the tests have {value}, and no line of production sets it")),
-            ([], Some(line)) if is_risky && seen.called_by_test => {
-                Err(format!("a test ran it with {value}, but production may give it the value of {}", line.place))
+            _ if seen.owner == Owner::Unknown && is_risky => {
+                Err(format!("the one with {value} may be a test's own"))
             }
+            ([], _) if is_of_tests => {
+                Err(format!("only the tests have {value}, and no line of production sets it"))
+            }
+            ([], Some(line)) if is_risky && seen.called_by_test => Err(format!(
+                "a test ran it with {value}, but production may give it the value of {}",
+                line.place
+            )),
             ([only], _) if seen.given.is_some() && is_given => {
-                let setting = Setting { key: only.key.clone(), value: value.to_owned(), place: only.place.clone() };
+                let setting =
+                    Setting { key: only.key.clone(), value: value.to_owned(), place: only.place.clone() };
                 Ok(InForce { value: value.to_owned(), origin: Origin::Set(setting) })
             }
             _ => Ok(self.as_seen(name, value)),

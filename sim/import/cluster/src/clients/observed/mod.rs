@@ -152,7 +152,11 @@ impl Observed {
             _ if !SETTINGS.contains(&name) || ["", "null"].contains(&value) => {}
             "group.id" => self.group = Some(value.to_owned()),
             "transactional.id" => self.transactional = true,
-            _ => _ = self.settings.insert(name.to_owned(), plain_value(name, value).unwrap_or(value).to_owned()),
+            _ => {
+                _ = self
+                    .settings
+                    .insert(name.to_owned(), plain_value(name, value).unwrap_or(value).to_owned())
+            }
         }
     }
 
@@ -196,7 +200,10 @@ pub(super) fn read(path: &Path) -> Result<Vec<Observed>, ImportError> {
         ImportError::new(Place::new(&shown(path), line), format!("{}; mend it, or {again}", error.message()))
     })?;
     if file.format != FORMAT {
-        return Err(ImportError::new(shown(path), format!("has format {}, and this Trial reads {FORMAT}; {again}", file.format)));
+        return Err(ImportError::new(
+            shown(path),
+            format!("has format {}, and this Trial reads {FORMAT}; {again}", file.format),
+        ));
     }
     Ok(file.client)
 }

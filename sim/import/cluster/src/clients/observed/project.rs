@@ -9,6 +9,7 @@ use serde::Deserialize;
 use trial_import_inputs::files::{extension, shown};
 use trial_import_inputs::walk::Walk;
 use trial_sorted::{SortedMap, SortedSet};
+use trial_text::folded;
 
 use super::logs::reads_state;
 use super::{Library, Observed, Owner, Role, own_name};
@@ -22,7 +23,8 @@ use crate::clients::{sites, values};
 /// The most files of a stack that are kept. The outer ones seldom decide a setting, and each change to one costs a new run.
 const FILES_MAX: usize = 3;
 /// The packages and folders of the libraries that build clients only for tests.
-const OF_TEST_LIBRARIES: [&str; 3] = ["springframework/kafka/test/", "testcontainers/", "io/smallrye/reactive/messaging/kafka/companion/"];
+const OF_TEST_LIBRARIES: [&str; 3] =
+    ["springframework/kafka/test/", "testcontainers/", "io/smallrye/reactive/messaging/kafka/companion/"];
 
 /// An adapter's report on a client that was built. A later one with the same tag amends it.
 #[derive(Debug, Default, Deserialize)]
@@ -121,10 +123,21 @@ impl Project {
     /// Returns true if the tests start a broker that an adapter can replace.
     pub fn has_test_broker(&self) -> bool {
         let has_adapter = |path: &Path| !matches!(&*extension(path), "cs" | "go" | "rs");
-        let starts_broker = |text: &str| ["EmbeddedKafka", "KafkaContainer"].iter().any(|it| text.contains(it));
-        let mut helpers = self.files.iter().filter(|it| !it.is_test && CODE.contains(&&*extension(&it.path)));
-        self.tests.iter().any(|(path, text)| has_adapter(path) && starts_broker(text))
-            || helpers.any(|it| has_adapter(&it.path) && starts_broker(&small_text(&self.root.join(&it.path))))
+        let starts_broker =
+            |text: &str| ["EmbeddedKafka", "KafkaContainer"].iter().any(|it| text.contains(it));
+        self.texts().any(|(path, text)| {
+            has_adapter(path) && !SETTINGS.contains(&&*extension(path)) && starts_broker(&text)
+        })
+    }
+
+    /// Returns true if a client may ask for a protocol that came with Kafka 4.
+    pub fn needs_kafka_4(&self) -> bool {
+        self.texts()
+            .any(|(_, text)| ["groupprotocol", "shareconsumer"].iter().any(|it| folded(&text).contains(it)))
+    }
+
+    fn texts(&self) -> impl Iterator<Item = (&Path, String)> {
+        self.files.iter().map(|it| (it.path.as_path(), small_text(&self.root.join(&it.path))))
     }
 
     /// Describes a client that an adapter has seen, unless it is a test's own.
@@ -136,8 +149,14 @@ impl Project {
                 || stack.iter().take_while(|it| self.locate(it).is_none()).any(is_of_test_library)
         };
         // A test may borrow the application's factory. A producer from it still shows the application's settings.
-        let is_borrowed = built.kind == Role::Consumer && listener.is_none() && self.own_frames(client).first().is_some_and(|it| it.is_test);
-        if is_tests_own(builder) || listener.as_deref().is_some_and(is_tests_own) || (factory.is_some() && is_borrowed) || reads_state(&built.tag) {
+        let is_borrowed = built.kind == Role::Consumer
+            && listener.is_none()
+            && self.own_frames(client).first().is_some_and(|it| it.is_test);
+        if is_tests_own(builder)
+            || listener.as_deref().is_some_and(is_tests_own)
+            || (factory.is_some() && is_borrowed)
+            || reads_state(&built.tag)
+        {
             return None;
         }
 
@@ -170,7 +189,9 @@ impl Project {
     pub fn complete(&self, clients: Vec<Observed>) -> Vec<Observed> {
         let of_tests = values::stated(&self.tests);
         let is_code = |path: &Path| CODE.contains(&&*extension(path));
-        let code = self.tests.iter().filter(|(path, text)| is_code(path) && text.to_lowercase().contains("kafka"));
+        let code = self.tests.iter().filter(|(path, text)| {
+            is_code(path) && ["kafka", "sarama", "franz"].iter().any(|it| text.to_lowercase().contains(it))
+        });
         let sources = Vec::from_iter(code.filter_map(|(path, text)| Source::new(path, text).ok()));
         let builds = |role: Role| {
             let is_builder = |it: &Source| {
@@ -181,15 +202,20 @@ impl Project {
 
         let mut kept: Vec<Observed> = Vec::new();
         for mut client in clients {
-            let is_in_tests = |(name, value): &(&String, &String)| of_tests.iter().any(|it| it.name == *name && it.value == Some(value));
-            client.also_in_tests = client.settings.iter().filter(is_in_tests).map(|(name, _)| name.clone()).collect();
+            let is_in_tests = |(name, value): &(&String, &String)| {
+                of_tests.iter().any(|it| it.name == *name && it.value == Some(value))
+            };
+            client.also_in_tests =
+                client.settings.iter().filter(is_in_tests).map(|(name, _)| name.clone()).collect();
             if client.given.is_none() && builds(client.kind) {
                 client.owner = Owner::Unknown;
             }
 
             // Tests build one client many times, often with a new topic and group.
             let is_placed = !client.built_at.is_empty() && client.listener.is_none();
-            let alike = |it: &Observed| Observed { topics: it.topics.clone(), group: it.group.clone(), ..client.clone() } == *it;
+            let alike = |it: &Observed| {
+                Observed { topics: it.topics.clone(), group: it.group.clone(), ..client.clone() } == *it
+            };
             match kept.iter_mut().find(|it| **it == client || (is_placed && alike(it))) {
                 Some(known) => known.topics.extend(client.topics),
                 None => kept.push(client),
@@ -214,12 +240,18 @@ impl Project {
             Some(classes) => {
                 let classes = classes.canonicalize().ok()?;
                 let classes = classes.strip_prefix(&self.root).ok()?;
-                let is_of_tests = classes.iter().rev().take(2).any(|it| it.to_string_lossy().to_lowercase().contains("test"))
+                let is_of_tests = classes
+                    .iter()
+                    .rev()
+                    .take(2)
+                    .any(|it| it.to_string_lossy().to_lowercase().contains("test"))
                     && !classes.ends_with("target/classes");
                 let namesakes = self.files.iter().filter(|it| it.path.file_name() == path.file_name());
                 let exact = namesakes.filter(|it| it.path.ends_with(path) || extension(path) != "java");
                 let nearness = |it: &Path| it.iter().zip(classes).take_while(|(a, b)| a == b).count();
-                exact.max_by_key(|it| (nearness(&it.path), it.is_test == is_of_tests, it.path.ends_with(path)))?
+                exact.max_by_key(|it| {
+                    (nearness(&it.path), it.is_test == is_of_tests, it.path.ends_with(path))
+                })?
             }
         };
         let line = usize::try_from(frame.line).unwrap_or(0);
@@ -244,7 +276,8 @@ fn take_settings(observed: &mut Observed, built: &Built) {
     given.retain(|name| observed.settings.contains_key(name));
 
     // Java's client derives its idempotence from settings that production may have otherwise.
-    let is_derived = |name: &str| name == IDEMPOTENCE && [ACKS, "retries"].iter().any(|it| boot.contains_key(*it));
+    let is_derived =
+        |name: &str| name == IDEMPOTENCE && [ACKS, "retries"].iter().any(|it| boot.contains_key(*it));
     observed.settings.retain(|name, _| given.contains(name) || (is_safety(name) && !is_derived(name)));
     observed.given = Some(given);
 }

@@ -79,8 +79,10 @@ impl Profiled {
         let own = Vec::from_iter(module.files.iter().filter(|file| is_of_framework(file)));
         let finder = Finder::new(module, tree, &own);
         let is_of_smallrye = |it: &Setting| it.key.contains("mp.messaging");
-        let is_quarkus = module.build.contains("quarkus") || own.iter().flat_map(|it| it.documents.iter().flatten()).any(is_of_smallrye);
-        let mut profiled = if is_quarkus { smallrye::read(&finder, chosen) } else { spring::read(&finder, chosen) };
+        let is_quarkus = module.build.contains("quarkus")
+            || own.iter().flat_map(|it| it.documents.iter().flatten()).any(is_of_smallrye);
+        let mut profiled =
+            if is_quarkus { smallrye::read(&finder, chosen) } else { spring::read(&finder, chosen) };
         profiled.add_served(&finder);
 
         for file in own {
@@ -90,8 +92,13 @@ impl Profiled {
             if finder.is_searched(&file.path) {
                 // It is another profile's. It describes no server, and its values are no strays.
                 profiled.files.push(file.clone());
-            } else if file.documents.iter().flatten().any(is_telling) && !is_before_production(&finder.inner(&file.path)) {
-                profiled.unread.push((file.path.clone(), "the framework does not look there; if production loads it, name it too"));
+            } else if file.documents.iter().flatten().any(is_telling)
+                && !is_before_production(&finder.inner(&file.path))
+            {
+                profiled.unread.push((
+                    file.path.clone(),
+                    "the framework does not look there; if production loads it, name it too",
+                ));
             }
         }
         profiled.list_profiles();
@@ -107,7 +114,14 @@ impl Profiled {
     }
 
     /// Takes the `active` profiles, and notes whether the container has chosen them with `key`.
-    fn choose(&mut self, active: Vec<String>, module: &Module, settings: &Settings, key: &str, chosen: &[String]) {
+    fn choose(
+        &mut self,
+        active: Vec<String>,
+        module: &Module,
+        settings: &Settings,
+        key: &str,
+        chosen: &[String],
+    ) {
         let of_container = module.environment.iter().rfind(|it| folded(&it.key) == folded(key));
         if chosen.is_empty() && settings.text(key).is_some() {
             self.chosen_in = of_container.map(|it| it.place.file.clone());
@@ -125,15 +139,19 @@ impl Profiled {
     /// Adds the files that a config server in the repository would serve. They beat the application's own.
     fn add_served(&mut self, finder: &Finder<'_>) {
         let imports = self.settings.get("spring.config.import");
-        if !imports.is_some_and(|it| it.value.contains("configserver:")) && self.settings.get("spring.cloud.config.uri").is_none() {
+        if !imports.is_some_and(|it| it.value.contains("configserver:"))
+            && self.settings.get("spring.cloud.config.uri").is_none()
+        {
             return;
         }
 
         let name = self.settings.text("spring.application.name").unwrap_or_default();
         let all = || finder.tree.modules.iter().flat_map(|it| &it.files);
-        let served = Vec::from_iter(all().filter(|file| !name.is_empty() && profile_of(file, &name).is_some()));
+        let served =
+            Vec::from_iter(all().filter(|file| !name.is_empty() && profile_of(file, &name).is_some()));
         let is_shared = |file: &&SettingsFile| {
-            profile_of(file, "application").is_some() && served.iter().any(|it| it.path.parent() == file.path.parent())
+            profile_of(file, "application").is_some()
+                && served.iter().any(|it| it.path.parent() == file.path.parent())
         };
         let files = Vec::from_iter(all().filter(is_shared).chain(served.iter().copied()));
         if files.is_empty() {
@@ -143,9 +161,16 @@ impl Profiled {
 
         let mut entries = std::mem::take(&mut self.settings.entries);
         for profile in [""].into_iter().chain(self.active.iter().map(String::as_str)) {
-            let own = files.iter().filter(|file| [&name, "application"].iter().any(|base| profile_of(file, base).as_deref() == Some(profile)));
+            let own = files.iter().filter(|file| {
+                [&name, "application"].iter().any(|base| profile_of(file, base).as_deref() == Some(profile))
+            });
             let documents = own.flat_map(|file| &file.documents);
-            entries.extend(documents.filter(|it| condition_of(it).is_none_or(|it| spring::holds(it, &self.active))).flatten().cloned());
+            entries.extend(
+                documents
+                    .filter(|it| condition_of(it).is_none_or(|it| spring::holds(it, &self.active)))
+                    .flatten()
+                    .cloned(),
+            );
         }
         self.settings = finder.with_environment(entries);
         self.served_name = name;
@@ -154,14 +179,17 @@ impl Profiled {
 
     fn list_profiles(&mut self) {
         for file in &self.files {
-            let mut bases = BASE_NAMES.into_iter().chain([self.served_name.as_str()]).filter(|it| !it.is_empty());
+            let mut bases =
+                BASE_NAMES.into_iter().chain([self.served_name.as_str()]).filter(|it| !it.is_empty());
             let of_file = bases.find_map(|base| profile_of(file, base)).filter(|_| !file.is_named);
             for document in &file.documents {
                 let condition = condition_of(document);
                 for setting in document {
                     let prefix = setting.key.strip_prefix('%').and_then(|it| it.split('.').next());
                     let lists = [of_file.as_deref(), condition, prefix].into_iter().flatten();
-                    for name in lists.flat_map(|it| it.split(|it| ",|&!() ".contains(it))).filter(|it| !it.is_empty()) {
+                    for name in
+                        lists.flat_map(|it| it.split(|it| ",|&!() ".contains(it))).filter(|it| !it.is_empty())
+                    {
                         self.known.insert(name.to_owned());
                         self.telling.extend(is_telling(setting).then(|| name.to_owned()));
                     }
@@ -192,8 +220,11 @@ impl<'a> Finder<'a> {
     /// Returns true for a file in one of the folders in which the frameworks look by themselves.
     fn is_searched(&self, path: &Path) -> bool {
         let tops = [&self.class_path, &self.module.folder];
-        let is_among = |folder: &Path| tops.iter().any(|top| ["", "config", "META-INF"].iter().any(|it| top.join(it) == folder));
-        path.parent().is_some_and(is_among) || path.ancestors().nth(2) == Some(&self.module.folder.join("config"))
+        let is_among = |folder: &Path| {
+            tops.iter().any(|top| ["", "config", "META-INF"].iter().any(|it| top.join(it) == folder))
+        };
+        path.parent().is_some_and(is_among)
+            || path.ancestors().nth(2) == Some(&self.module.folder.join("config"))
     }
 
     fn with_environment(&self, mut entries: Vec<Setting>) -> Settings {
@@ -203,17 +234,23 @@ impl<'a> Finder<'a> {
 
     /// Finds a resource of the module. One that no application has by default may also be a library's.
     fn on_class_path(&self, inner: &str) -> Option<PathBuf> {
-        let is_usual = BASE_NAMES.iter().any(|base| inner.rsplit('/').next().is_some_and(|it| it.starts_with(base)));
-        let of_library = || self.tree.seen.iter().find(|it| !is_usual && it.ends_with(Path::new(RESOURCES).join(inner)));
+        let is_usual =
+            BASE_NAMES.iter().any(|base| inner.rsplit('/').next().is_some_and(|it| it.starts_with(base)));
+        let of_library =
+            || self.tree.seen.iter().find(|it| !is_usual && it.ends_with(Path::new(RESOURCES).join(inner)));
         self.seen(&self.class_path.join(inner)).or_else(|| of_library().cloned())
     }
 
     /// Finds the files at a relative path, in which a folder may be `*`.
     fn in_working_folder(&self, inner: &str) -> Vec<PathBuf> {
-        let Some((top, name)) = inner.split_once("*/") else { return Vec::from_iter(self.seen(&self.module.folder.join(inner))) };
+        let Some((top, name)) = inner.split_once("*/") else {
+            return Vec::from_iter(self.seen(&self.module.folder.join(inner)));
+        };
         let top = self.module.folder.join(top);
         let mut paths = self.tree.seen.clone();
-        paths.retain(|it| it.ends_with(name) && it.ancestors().nth(1 + Path::new(name).components().count()) == Some(&top));
+        paths.retain(|it| {
+            it.ends_with(name) && it.ancestors().nth(1 + Path::new(name).components().count()) == Some(&top)
+        });
         paths.stable_sort_by_key(|it| shown(it));
         paths
     }

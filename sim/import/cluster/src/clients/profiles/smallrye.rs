@@ -50,16 +50,29 @@ struct Loader<'a> {
 
 pub(super) fn read(finder: &Finder<'_>, chosen: &[String]) -> Profiled {
     let module = finder.module;
-    let mut loader = Loader { finder, profiled: Profiled { is_quarkus: true, ..Profiled::default() }, sources: Vec::new() };
+    let mut loader = Loader {
+        finder,
+        profiled: Profiled { is_quarkus: true, ..Profiled::default() },
+        sources: Vec::new(),
+    };
     loader.sources.push(Source::new(None, OF_ENVIRONMENT, module.environment.clone()));
     for file in finder.named().rev() {
-        loader.sources.extend(loader.profiled.load(finder, &file.path).map(|it| Source::new(Some(it.path), OF_NAMED, it.documents.concat())));
+        loader.sources.extend(
+            loader
+                .profiled
+                .load(finder, &file.path)
+                .map(|it| Source::new(Some(it.path), OF_NAMED, it.documents.concat())),
+        );
     }
     for (name, ordinal) in FILES {
         let source = if name.ends_with(".env") {
             Some(Source::new(None, ordinal, env_file(&module.folder.join(".env"))))
         } else {
-            let path = if name.starts_with("./") { finder.in_working_folder(name).pop() } else { finder.on_class_path(name) };
+            let path = if name.starts_with("./") {
+                finder.in_working_folder(name).pop()
+            } else {
+                finder.on_class_path(name)
+            };
             path.and_then(|path| loader.load(&path, ordinal))
         };
         loader.sources.extend(source);
@@ -70,7 +83,8 @@ pub(super) fn read(finder: &Finder<'_>, chosen: &[String]) -> Profiled {
     loader.rank();
 
     loader.choose_profiles(chosen);
-    let bases = Vec::from_iter(loader.sources.iter().rev().filter_map(|it| Some((it.path.clone()?, it.ordinal))));
+    let bases =
+        Vec::from_iter(loader.sources.iter().rev().filter_map(|it| Some((it.path.clone()?, it.ordinal))));
     let variants = bases.iter().flat_map(|(path, ordinal)| loader.variants(path, *ordinal)).collect();
     loader.add_late(variants, 1);
     loader.add_locations();
@@ -81,13 +95,19 @@ pub(super) fn read(finder: &Finder<'_>, chosen: &[String]) -> Profiled {
 
 impl Source {
     fn new(path: Option<PathBuf>, ordinal: i64, settings: Vec<Setting>) -> Source {
-        let own = settings.iter().rfind(|it| folded(&it.key) == "configordinal").and_then(|it| it.value.parse().ok());
+        let own = settings
+            .iter()
+            .rfind(|it| folded(&it.key) == "configordinal")
+            .and_then(|it| it.value.parse().ok());
         let split = |setting: Setting| {
             let prefixed = setting.key.strip_prefix('%').and_then(|it| it.split_once('.'));
-            let of_variable = setting.key.strip_prefix('_').and_then(|it| it.split_once('_')).filter(|_| path.is_none());
+            let of_variable =
+                setting.key.strip_prefix('_').and_then(|it| it.split_once('_')).filter(|_| path.is_none());
             let Some((profiles, key)) = prefixed.or(of_variable) else { return (Vec::new(), setting) };
 
-            let profiles = profiles.split(',').map(|it| if prefixed.is_some() { it.to_owned() } else { it.to_lowercase() });
+            let profiles = profiles
+                .split(',')
+                .map(|it| if prefixed.is_some() { it.to_owned() } else { it.to_lowercase() });
             (profiles.collect(), Setting { key: key.to_owned(), ..setting.clone() })
         };
 
@@ -103,10 +123,15 @@ impl Loader<'_> {
         let module = self.finder.module;
         let builds = format!("{}{}", module.build, module.parent_builds);
         if extension(path) != "properties" && builds.contains("quarkus") && !builds.contains("config-yaml") {
-            self.profiled.unread.push((path.to_owned(), "Quarkus reads YAML only with quarkus-config-yaml, which the build lacks"));
+            self.profiled.unread.push((
+                path.to_owned(),
+                "Quarkus reads YAML only with quarkus-config-yaml, which the build lacks",
+            ));
             return None;
         }
-        self.profiled.load(self.finder, path).map(|file| Source::new(Some(file.path), ordinal, file.documents.concat()))
+        self.profiled
+            .load(self.finder, path)
+            .map(|file| Source::new(Some(file.path), ordinal, file.documents.concat()))
     }
 
     /// Sorts the sources into rising precedence.
@@ -118,15 +143,26 @@ impl Loader<'_> {
     fn entries(&self) -> Vec<(i64, Setting)> {
         let all = || self.sources.iter().flat_map(|source| source.entries.iter().map(move |it| (source, it)));
         let is_in_force = |profiles: &[String], setting: &Setting| {
-            let has_name = |profile: &&String| all().any(|(_, (own, it))| own.contains(profile) && folded(&it.key) == folded(&setting.key));
-            profiles.is_empty() || self.profiled.active.iter().rfind(has_name).is_some_and(|last| profiles.contains(last))
+            let has_name = |profile: &&String| {
+                all().any(|(_, (own, it))| own.contains(profile) && folded(&it.key) == folded(&setting.key))
+            };
+            profiles.is_empty()
+                || self.profiled.active.iter().rfind(has_name).is_some_and(|last| profiles.contains(last))
         };
-        all().filter(|(_, (profiles, it))| is_in_force(profiles, it)).map(|(source, (_, it))| (source.ordinal, it.clone())).collect()
+        all()
+            .filter(|(_, (profiles, it))| is_in_force(profiles, it))
+            .map(|(source, (_, it))| (source.ordinal, it.clone()))
+            .collect()
     }
 
     fn choose_profiles(&mut self, chosen: &[String]) {
-        let plain = Settings { entries: self.entries().into_iter().map(|(_, it)| it).collect(), variables: self.finder.module.variables.clone() };
-        let list = |key: &str| plain.get(key).filter(Setting::is_known).map(|it| it.items()).filter(|it| !it.is_empty());
+        let plain = Settings {
+            entries: self.entries().into_iter().map(|(_, it)| it).collect(),
+            variables: self.finder.module.variables.clone(),
+        };
+        let list = |key: &str| {
+            plain.get(key).filter(Setting::is_known).map(|it| it.items()).filter(|it| !it.is_empty())
+        };
         let own = || list(PROFILE).or_else(|| list("mp.config.profile")).unwrap_or(vec!["prod".to_owned()]);
         let main = if chosen.is_empty() { own() } else { chosen.to_vec() };
 
@@ -144,7 +180,8 @@ impl Loader<'_> {
         }
 
         let mut all = self.sources.iter().flat_map(|it| &it.entries);
-        let parents = all.rfind(|(profiles, it)| profiles.contains(&name) && folded(&it.key) == folded(PARENT));
+        let parents =
+            all.rfind(|(profiles, it)| profiles.contains(&name) && folded(&it.key) == folded(PARENT));
         children.push(name.clone());
         for parent in parents.iter().flat_map(|(_, it)| it.items()) {
             self.activate(parent, active, children);
@@ -157,11 +194,14 @@ impl Loader<'_> {
     /// Loads the profiles' files, which count only beside their base.
     fn variants(&mut self, base: &Path, ordinal: i64) -> Vec<Source> {
         let stem = base.file_stem().unwrap_or_default().to_string_lossy();
-        let endings: &[&str] = if extension(base) == "properties" { &["properties"] } else { &["yaml", "yml"] };
+        let endings: &[&str] =
+            if extension(base) == "properties" { &["properties"] } else { &["yaml", "yml"] };
         let mut variants = Vec::new();
         for (above, profile) in (1..).zip(self.profiled.active.clone()) {
             for ending in endings {
-                variants.extend(self.load(&base.with_file_name(format!("{stem}-{profile}.{ending}")), ordinal + above));
+                variants.extend(
+                    self.load(&base.with_file_name(format!("{stem}-{profile}.{ending}")), ordinal + above),
+                );
             }
         }
         variants
@@ -169,7 +209,11 @@ impl Loader<'_> {
 
     fn add_locations(&mut self) {
         let entries = self.entries();
-        let Some((ordinal, setting)) = entries.iter().rfind(|(_, it)| folded(&it.key) == folded("quarkus.config.locations")) else { return };
+        let Some((ordinal, setting)) =
+            entries.iter().rfind(|(_, it)| folded(&it.key) == folded("quarkus.config.locations"))
+        else {
+            return;
+        };
         let mut locations = setting.items();
         locations.stable_sort_by_key(|it| it.ends_with("properties"));
 
@@ -195,7 +239,9 @@ impl Loader<'_> {
         let early = self.sources.iter().filter(|it| it.tie.0 == usize::MAX).flat_map(|it| &it.entries);
         let known = Vec::from_iter(early.map(|(profiles, it)| (profiles.clone(), it.key.clone())));
         for (index, mut source) in late.into_iter().enumerate() {
-            source.entries.retain(|(profiles, it)| profiles.len() < 2 || known.contains(&(profiles.clone(), it.key.clone())));
+            source.entries.retain(|(profiles, it)| {
+                profiles.len() < 2 || known.contains(&(profiles.clone(), it.key.clone()))
+            });
             self.sources.push(Source { tie: (index, order), ..source });
         }
         self.rank();

@@ -25,8 +25,12 @@ const ENDINGS: [&str; 3] = ["yaml", "yml", "properties"];
 /// The sources of imports that may be absent, hold only secrets, or are a config server.
 const NOT_MISSED: [&str; 6] = ["optional:", "vault", "secret", "configtree:", "sm:", "configserver:"];
 /// The settings with which a container has Spring Boot look elsewhere.
-const RELOCATIONS: [&str; 4] =
-    ["spring.config.location", "spring.config.additional-location", "spring.config.name", "spring.application.json"];
+const RELOCATIONS: [&str; 4] = [
+    "spring.config.location",
+    "spring.config.additional-location",
+    "spring.config.name",
+    "spring.application.json",
+];
 
 /// A document. Each list of children has the highest first.
 #[derive(Default)]
@@ -54,7 +58,8 @@ pub(super) fn read(finder: &Finder<'_>, chosen: &[String]) -> Profiled {
     let mut loader = Loader { finder, profiled: Profiled::default(), platform: None, profiles: None };
 
     let searched = ROOTS.map(str::to_owned).into_iter().chain(environment.get(IMPORT).map(|it| it.value));
-    let mut roots = Vec::from_iter(searched.map(|imports| Node { imports: Some(imports), ..Node::default() }));
+    let mut roots =
+        Vec::from_iter(searched.map(|imports| Node { imports: Some(imports), ..Node::default() }));
     // A file that the user named applies, whatever its name.
     for file in finder.named() {
         roots.extend(loader.load(&file.path, &format!("file:./{}", file.stem()), false).into_iter().rev());
@@ -71,9 +76,17 @@ pub(super) fn read(finder: &Finder<'_>, chosen: &[String]) -> Profiled {
 
     let settings = loader.settings(&root);
     let mut profiled = Profiled { settings, ..loader.profiled };
-    profiled.missing.extend(RELOCATIONS.iter().filter_map(|key| environment.get(key)).map(|it| format!("{} at {}", it.key, it.place)));
+    profiled.missing.extend(
+        RELOCATIONS
+            .iter()
+            .filter_map(|key| environment.get(key))
+            .map(|it| format!("{} at {}", it.key, it.place)),
+    );
     for node in root.highest_first() {
-        let platform = node.settings.get(PLATFORM).filter(|it| !loader.platform.as_ref().is_some_and(|own| folded(own) == folded(&it.value)));
+        let platform = node
+            .settings
+            .get(PLATFORM)
+            .filter(|it| !loader.platform.as_ref().is_some_and(|own| folded(own) == folded(&it.value)));
         if platform.is_some() && node.settings.entries.iter().any(super::is_telling) {
             profiled.other_platforms.extend(platform);
         }
@@ -90,9 +103,12 @@ impl Node {
 
 impl Loader<'_> {
     fn is_active(&self, node: &Node) -> bool {
-        let is_on = |platform: Setting| self.platform.as_ref().is_some_and(|it| folded(it) == folded(&platform.value));
+        let is_on = |platform: Setting| {
+            self.platform.as_ref().is_some_and(|it| folded(it) == folded(&platform.value))
+        };
         let is_met = |condition: &str| self.profiles.as_ref().is_some_and(|active| holds(condition, active));
-        node.settings.get(PLATFORM).is_none_or(is_on) && condition_of(&node.settings.entries).is_none_or(is_met)
+        node.settings.get(PLATFORM).is_none_or(is_on)
+            && condition_of(&node.settings.entries).is_none_or(is_met)
     }
 
     /// Joins the active documents and the environment.
@@ -103,10 +119,13 @@ impl Loader<'_> {
 
     fn choose_profiles(&mut self, root: &Node, chosen: &[String]) {
         let settings = self.settings(root);
-        let list = |setting: Option<Setting>| setting.filter(Setting::is_known).map(|it| it.items()).unwrap_or_default();
+        let list = |setting: Option<Setting>| {
+            setting.filter(Setting::is_known).map(|it| it.items()).unwrap_or_default()
+        };
 
         // Unlike other lists, these add up.
-        let includes = settings.entries.iter().rev().filter(|it| folded(&it.key) == folded("spring.profiles.include"));
+        let includes =
+            settings.entries.iter().rev().filter(|it| folded(&it.key) == folded("spring.profiles.include"));
         let mut names = Vec::from_iter(includes.flat_map(|it| list(Some(settings.resolved(it)))));
         names.extend(if chosen.is_empty() { list(settings.get(ACTIVE)) } else { chosen.to_vec() });
         if names.is_empty() {
@@ -135,7 +154,9 @@ impl Loader<'_> {
         }
         let is_late = self.profiles.is_some();
         let is_done = if is_late { node.late.is_some() } else { node.early.is_some() };
-        let Some(imports) = node.imports.clone().filter(|_| !is_done && self.is_active(node)) else { return false };
+        let Some(imports) = node.imports.clone().filter(|_| !is_done && self.is_active(node)) else {
+            return false;
+        };
 
         let mut children = Vec::new();
         for (path, location, is_variant) in self.resolve(&imports, &node.location).into_iter().rev() {
@@ -162,19 +183,28 @@ impl Loader<'_> {
         let mut found = Vec::new();
         for import in imports.split(',').map(str::trim).filter(|it| !it.is_empty()) {
             let bare = import.trim_start_matches("optional:");
-            let beside = if bare.contains(':') { "" } else { &importer[..importer.rfind('/').map_or(0, |at| at + 1)] };
+            let beside =
+                if bare.contains(':') { "" } else { &importer[..importer.rfind('/').map_or(0, |at| at + 1)] };
             let group = format!("{beside}{bare}");
 
             let before = found.len();
             for profile in [None].into_iter().chain(profiles.iter().map(Some)) {
                 for location in group.split(';').flat_map(|part| variants(part, profile)) {
-                    found.extend(self.files_at(&location).into_iter().map(|path| (path, location.clone(), profile.is_some())));
+                    found.extend(
+                        self.files_at(&location)
+                            .into_iter()
+                            .map(|path| (path, location.clone(), profile.is_some())),
+                    );
                 }
             }
 
             let missing = without_login(import);
             let is_missed = NOT_MISSED.iter().all(|it| !import.contains(it)) || import.contains("${");
-            if found.len() == before && is_missed && !import.contains("configserver:") && !self.profiled.missing.contains(&missing) {
+            if found.len() == before
+                && is_missed
+                && !import.contains("configserver:")
+                && !self.profiled.missing.contains(&missing)
+            {
                 self.profiled.missing.push(missing);
             }
         }

@@ -38,7 +38,10 @@ public final class Agent {
             entries.getMethod("premain", String.class).invoke(null, arguments);
         } catch (InvocationTargetException error) {
             // The swap has printed the reason. Throwing would abort the JVM with a core dump.
-            System.exit(1);
+            // An embedded broker of an unknown release still runs, and the clients can be observed beside it.
+            if (ClientReports.FOLDER.isEmpty()) {
+                System.exit(1);
+            }
         }
     }
 }

@@ -15,6 +15,9 @@ import org.testcontainers.utility.DockerImageName;
 
 /** Starts and stops a cluster in place of a Kafka container, and calls the methods that its subclasses override for that. */
 final class ContainerBroker {
+    /** Releases before 1.17 lack this field. */
+    private static final String COPIES = "copyToTransferableContainerPathMap";
+
     private final GenericContainer<?> container;
     private final Members members;
     private final Class<?> kafkaClass;
@@ -58,7 +61,13 @@ final class ContainerBroker {
             description.put("image", image());
             description.put("ports", List.of(hostPort()));
             description.put("env", env);
-            Cluster.start(container, description);
+            Cluster cluster = Cluster.start(container, description);
+
+            // Before 1.16, the address has the port from this field.
+            Members own = new Members(kafkaClass.getName(), container);
+            if (own.has("port")) {
+                own.set("port", cluster.port(0));
+            }
         }
 
         try {
@@ -126,7 +135,7 @@ final class ContainerBroker {
         }
 
         boolean hasFiles = !container.getBinds().isEmpty() || !container.getCopyToFileContainerPathMap().isEmpty()
-                || !members.<Map<?, ?>>get("copyToTransferableContainerPathMap").isEmpty();
+                || (members.has(COPIES) && !members.<Map<?, ?>>get(COPIES).isEmpty());
         if (hasFiles) {
             Console.sayOnce("warning: files that are copied or mounted into the Kafka container have no effect");
         }

@@ -68,7 +68,7 @@ final class ContainerPatches {
 
     private static Patch generic() {
         Patch patch = new Patch(GENERIC);
-        patch.requireFields("image", "createContainerCmdModifiers", "copyToTransferableContainerPathMap");
+        patch.requireFields("image", "createContainerCmdModifiers");
         patch.intercept("start", (container, arguments) -> {
             if (kafkaClass(container.getClass()) == null) {
                 ContainerBroker.refuseClientContainer(container);

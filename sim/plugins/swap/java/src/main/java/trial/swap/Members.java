@@ -3,6 +3,7 @@ package trial.swap;
 import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.util.Arrays;
 
 /** Reaches the private and protected members that one class declares, in one of its instances. */
 final class Members {
@@ -18,6 +19,10 @@ final class Members {
     @SuppressWarnings("unchecked")
     <T> T get(String name) throws ReflectiveOperationException {
         return (T) field(name).get(instance);
+    }
+
+    boolean has(String name) {
+        return Arrays.stream(type.getDeclaredFields()).anyMatch(field -> field.getName().equals(name));
     }
 
     void set(String name, Object value) throws ReflectiveOperationException {
