@@ -119,7 +119,9 @@ impl SharedBroker {
         let port = if is_free { USUAL_PORT } else { 0 };
         // Kafka 4 refuses the requests of some old clients.
         let kafka = if project.needs_kafka_4() { None } else { Some("3.9") };
-        let description = serde_json::json!({ "original": "the tests' Kafka", "kafka": kafka, "brokers": 3, "ports": [port] });
+        // Most tests are written for one broker, and expect a new topic to be known everywhere at once.
+        let brokers = if project.needs_three_brokers() { 3 } else { 1 };
+        let description = serde_json::json!({ "original": "the tests' Kafka", "kafka": kafka, "brokers": brokers, "ports": [port] });
 
         let mut command = Command::new(binary);
         command

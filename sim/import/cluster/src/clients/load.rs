@@ -95,6 +95,7 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
         }
     }
 
+    add_partitions_for_banks(&clients, layout, cluster);
     note_creations(&clients, &[&created[..], &made_up[..]].concat(), layout, cluster);
     if !created.is_empty() {
         cluster.notes.harmless().push(format!(
@@ -110,6 +111,31 @@ pub(crate) fn add_topics(cluster: &mut Description, layout: &Layout) {
     }
     cluster.made_up_topics = made_up;
     cluster.clients = clients;
+}
+
+/// Gives the topics of transactional producers the two partitions that a `bank` needs.
+fn add_partitions_for_banks(clients: &Clients, layout: &Layout, cluster: &mut Description) {
+    let default = number(&layout.config, "num.partitions").unwrap_or(1);
+    let is_bank = |name: &String| {
+        clients
+            .all
+            .iter()
+            .any(|it| it.kind == ClientKind::Producer && it.is_transactional && it.topics.contains(name))
+    };
+
+    let mut names = Vec::new();
+    for topic in
+        cluster.topics.iter_mut().filter(|it| is_bank(&it.name) && it.partitions.unwrap_or(default) < 2)
+    {
+        topic.partitions = Some(2);
+        names.push(topic.name.clone());
+    }
+    if !names.is_empty() {
+        cluster.assume(
+            Gap::Harmless,
+            format!("two partitions for {}, so that a transaction spans both", first_few(&names)),
+        );
+    }
 }
 
 /// Names the places that may create one of the `assumed` topics, and a weaker one than Trial's.

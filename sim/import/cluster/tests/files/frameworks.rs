@@ -146,3 +146,11 @@ fn aliases_and_brackets_have_limits() {
         format!("from confluent_kafka import Producer\n{}{}", "Producer(".repeat(50_000), ")".repeat(50_000));
     assert_has(&plain(&[("a.py", &calls)]), &["nests brackets more than 200 deep"]);
 }
+
+#[test]
+fn a_transaction_runs_on_a_topic_with_one_partition() {
+    let settings =
+        "spring.kafka.producer.transaction-id-prefix=t\nspring.kafka.template.default-topic=orders";
+    let files = [(PROPERTIES, settings), ("compose.yaml", super::clients::ONE_BROKER)];
+    assert_has(&plain(&files), &["kind = bank", "assumed two partitions for orders"]);
+}

@@ -210,6 +210,7 @@ impl Pairing<'_> {
                     .filter(|at| clients[*at].kind == seen.kind.kind() && is_meant(&clients[*at])),
             )
         };
+        let shares_topic = |it: &Client| it.topics.iter().any(|topic| seen.topics.contains(topic));
         let is_in_module = |it: &Client| self.module.is_none_or(|module| module.name == it.owner);
         let nearest = self.built_at.iter().find_map(|own| {
             let places =
@@ -228,13 +229,15 @@ impl Pairing<'_> {
             candidates = among(&|it| it.library.may_be(seen.library));
         } else if candidates.is_empty() && (self.built_at.is_empty() || seen.from_spring_boot) {
             candidates = among(&|it| it.built_at.is_none() && is_in_module(it));
+        } else if candidates.is_empty() {
+            // Old releases of Spring do not show a consumer's listener.
+            candidates = among(&|it| it.listens_at.is_some() && is_in_module(it) && shares_topic(it));
         }
 
         let narrowed = |is_meant: &dyn Fn(&Client) -> bool| {
             Some(Vec::from_iter(candidates.iter().copied().filter(|at| is_meant(&clients[*at]))))
                 .filter(|it| !it.is_empty())
         };
-        let shares_topic = |it: &Client| it.topics.iter().any(|topic| seen.topics.contains(topic));
         let shares_group = |it: &Client| it.group.is_some() && it.group == seen.group;
         let mut fitting = narrowed(&|it| shares_topic(it) && shares_group(it))
             .or_else(|| narrowed(&shares_topic))

@@ -18,6 +18,7 @@ use crate::clients::client::{ACKS, IDEMPOTENCE, is_safety};
 use crate::clients::code::Source;
 use crate::clients::folders::{is_foreign, is_of_tests, is_test};
 use crate::clients::tree::{CODE, SETTINGS, small_text};
+use crate::clients::unread::letters;
 use crate::clients::{sites, values};
 
 /// The most files of a stack that are kept. The outer ones seldom decide a setting, and each change to one costs a new run.
@@ -134,6 +135,14 @@ impl Project {
     pub fn needs_kafka_4(&self) -> bool {
         self.texts()
             .any(|(_, text)| ["groupprotocol", "shareconsumer"].iter().any(|it| folded(&text).contains(it)))
+    }
+
+    /// Returns true if a file asks for three replicas in so many words.
+    pub fn needs_three_brokers(&self) -> bool {
+        let has = |text: &str| {
+            ["replicationfactor3", "replicas3", "short3"].iter().any(|it| letters(text).contains(it))
+        };
+        self.texts().any(|(path, text)| !SETTINGS.contains(&&*extension(path)) && has(&text))
     }
 
     fn texts(&self) -> impl Iterator<Item = (&Path, String)> {
