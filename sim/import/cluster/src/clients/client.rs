@@ -516,6 +516,9 @@ impl Client {
         let key = match &self.spelling {
             Spelling::SpringBoot => super::spring::key(self.kind, name),
             Spelling::Prefixed(prefix) => format!("{prefix}{name}"),
+            Spelling::Code if !self.library.has_map() => {
+                return format!("what this library has for {name}={value}");
+            }
             Spelling::Code => return format!("\"{name}\" = \"{value}\" to the client's settings"),
             Spelling::DotNet => {
                 name.split('.').flat_map(|word| [word[..1].to_uppercase(), word[1..].to_owned()]).collect()
@@ -541,12 +544,7 @@ pub(crate) fn is_valid(name: &str, value: &str) -> bool {
     }
 }
 
-/// Returns true for a setting that decides what is delivered, in any spelling.
-pub(super) fn is_deciding(name: &str) -> bool {
-    SAFE.iter().any(|(_, known, _)| folded(known) == folded(name.trim_end_matches("_CONFIG")))
-}
-
-/// Returns true for one of those settings, under Java's name.
+/// Returns true for a setting that decides what is delivered, under Java's name.
 pub(super) fn is_safety(name: &str) -> bool {
     SAFE.iter().any(|(_, known, _)| *known == name)
 }

@@ -247,8 +247,11 @@ impl<'a> Scope<'a> {
             [only] if is_among(CONVERTERS, name) => self.sum(only, steps),
             [key, ref default @ ..] if is_among(READERS, name) => {
                 let key = self.sum(key, steps)?.value;
-                let fallback = || {
-                    default.first().map_or_else(|| self.variable(call.word, &key), |it| self.sum(it, steps))
+                let fallback = || match default.first() {
+                    Some(default) => self
+                        .sum(default, steps)
+                        .map(|it| Setting { key: format!("the default of {key}"), ..it }),
+                    None => self.variable(call.word, &key),
                 };
                 self.setting_called(&key).or_else(fallback)
             }
@@ -265,7 +268,25 @@ impl<'a> Scope<'a> {
 
         // A getter of a class that the framework fills from the settings.
         let name = word.name();
-        word.text.contains('.').then(|| self.setting_called(name.strip_prefix("get").unwrap_or(name)))?
+        word.text.contains('.').then_some(())?;
+        if let Some(setting) = self.setting_called(name.strip_prefix("get").unwrap_or(name)) {
+            return Some(setting);
+        }
+
+        // A field of a class of settings, which a variable with a prefix may replace.
+        let variable = format!("_{}", name.to_uppercase());
+        let mut fields = self
+            .others
+            .iter()
+            .flat_map(|source| source.definitions.iter().map(move |it| (*source, it)))
+            .filter(|(_, it)| it.name == name);
+        let (source, field) = fields.next().filter(|_| fields.next().is_none())?;
+        let replaced = self.settings.entries.iter().rfind(|it| it.key.ends_with(&variable)).cloned();
+        let found = replaced.or_else(|| Scope { source, ..self }.sum(&field.value, steps))?;
+        Some(Setting {
+            key: if found.key.is_empty() { field.name.clone() } else { found.key.clone() },
+            ..found
+        })
     }
 
     /// Finds the setting with this name, or else the only value among those whose name ends in it.

@@ -36,7 +36,10 @@ pub enum Library {
 }
 
 /// The code that gives a setting its safe value, where that is no entry of a map.
-const CHANGES: [(Library, &str, &str); 24] = [
+const CHANGES: [(Library, &str, &str); 27] = [
+    (Library::KafkaGo, IDEMPOTENCE, "a library with an idempotent producer, which kafka-go lacks"),
+    (Library::FranzGo, IDEMPOTENCE, "idempotence, by removing kgo.DisableIdempotentWrite()"),
+    (Library::FranzGo, ISOLATION, "kgo.FetchIsolationLevel(kgo.ReadCommitted())"),
     (
         Library::ConfluentJavascript,
         RESET,
@@ -57,7 +60,7 @@ const CHANGES: [(Library, &str, &str); 24] = [
     (Library::Kafkajs, RESET, "fromBeginning: true in subscribe"),
     (Library::Kafkajs, ISOLATION, "readUncommitted: false"),
     (Library::Sarama, ACKS, "config.Producer.RequiredAcks = sarama.WaitForAll"),
-    (Library::Sarama, IDEMPOTENCE, "config.Producer.Idempotent = true"),
+    (Library::Sarama, IDEMPOTENCE, "config.Producer.Idempotent = true and config.Net.MaxOpenRequests = 1"),
     (Library::Sarama, RESET, "config.Consumer.Offsets.Initial = sarama.OffsetOldest"),
     (Library::Sarama, ISOLATION, "config.Consumer.IsolationLevel = sarama.ReadCommitted"),
     (Library::KafkaGo, ACKS, "RequiredAcks: kafka.RequireAll"),
@@ -81,6 +84,11 @@ impl Library {
             library => library,
         };
         family(self) == family(other) || other == Library::Other
+    }
+
+    /// Returns true if it takes its settings as a map with Kafka's names.
+    pub(super) fn has_map(self) -> bool {
+        self.is_librdkafka() || matches!(self, Library::Java | Library::Java4)
     }
 
     pub(crate) fn is_librdkafka(self) -> bool {

@@ -1,7 +1,8 @@
 //! Finds the container of a Kubernetes workload that runs an application, and the variables that it starts with.
 //!
 //! A container runs a module if it, its image or its workload has the module's name or `spring.application.name`. Its
-//! variables come from the ConfigMaps of `envFrom`, and then from `env`. One that refers to anything else is unknown.
+//! variables come from the ConfigMaps of `envFrom`, and then from `env`. An entry of `env` that refers to anything else is unknown.
+//! A Secret in `envFrom` is taken to hold only secrets.
 
 use trial_import_inputs::files::shown;
 use trial_text::folded;
@@ -27,12 +28,14 @@ pub(super) struct Manifests(pub Vec<Document>);
 
 impl Manifests {
     /// Adds what the module's container gets, and returns false if it has none.
-    pub fn apply_to(&self, launch: &mut Launch, module: &Module) -> bool {
+    pub fn apply_to(&self, launch: &mut Launch, module: &mut Module) -> bool {
         let Some((resource, container)) = self.container_of(module) else { return false };
 
         for source in container.at(&["envFrom"]).items() {
             let prefix = source.at(&["prefix"]).text().unwrap_or_default();
             let entries = self.config_map(&source.at(&["configMapRef"]));
+            let name = source.at(&["configMapRef", "name"]).text().filter(|_| entries.is_empty());
+            module.missing_variables.extend(name.map(|name| format!("the ConfigMap {name}")));
             launch
                 .variables
                 .extend(entries.into_iter().map(|it| Setting { key: format!("{prefix}{}", it.key), ..it }));

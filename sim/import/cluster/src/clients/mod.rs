@@ -463,17 +463,18 @@ impl Clients {
                 );
                 self.notes.add(Gap::Setting, note);
             }
-            for missing in &app.profiled.missing {
-                let note = format!(
-                    "{} gets settings from {missing}, which is not in the repository; add a copy of its files, or use `trial test`",
-                    app.module.name
-                );
-                self.notes.add(Gap::Files, note);
-            }
         }
 
         plain::read(app, has_framework, self);
         let has_clients = self.all.len() > before;
+        let of_framework = app.profiled.missing.iter().filter(|_| has_framework);
+        for missing in of_framework.chain(&app.module.missing_variables).filter(|_| has_clients) {
+            let note = format!(
+                "{} gets settings from {missing}, which is not in the repository; add a copy of its files, or use `trial test`",
+                app.module.name
+            );
+            self.notes.add(Gap::Files, note);
+        }
         self.signs.extend(
             sites::signs(app.module, app.sources, has_clients)
                 .into_iter()
@@ -512,7 +513,7 @@ impl Clients {
     /// Returns true for a file that has given a client, and so describes no server.
     pub fn has_file(&self, path: &PathBuf) -> bool {
         self.files.contains_key(path)
-            || self.observations.contains_key(path)
+            || self.observations.keys().any(|it| Place::new(&shown(it), 1) == Place::new(&shown(path), 1))
             || path.ends_with(observed::FILE_NAME)
     }
 

@@ -291,8 +291,16 @@ fn read_site(
         return clients.add(client);
     }
 
+    // The file does not show which of its clients has which topic, and another's arguments are not this one's.
+    let mut others = sites::sites(scope.source, kind, &app.module.sources);
+    others.retain(|it| it.tokens != site.tokens);
+    if !others.is_empty() {
+        client.topics.clear();
+    }
+    let own = (0..scope.source.tokens.len()).filter(|at| others.iter().all(|it| !it.tokens.contains(at)));
+    let in_code = scope.settings(&Vec::from_iter(own.map(|at| scope.source.tokens[at].clone())), kind);
+
     // Code without an address of its own takes the only file that fits.
-    let in_code = scope.settings(&scope.source.tokens, kind);
     let has_name = |start: &str| in_code.iter().any(|it| folded(&it.name).starts_with(start));
     let fitting = Vec::from_iter(
         files.iter().filter(|it| it.is_for(kind) || !it.is_for(other(kind)) || it.is_librdkafkas()),

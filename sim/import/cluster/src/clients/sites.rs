@@ -5,9 +5,11 @@
 //! pass is inconclusive until it is observed. The one exception is a literal dictionary that goes straight into the
 //! constructor.
 
-use trial_client::properties::ClientKind::{self, Consumer, Producer};
+use std::ops::Range;
 
-use super::client::is_deciding;
+use trial_client::properties::ClientKind::{self, Consumer, Producer};
+use trial_text::folded;
+
 use super::code::{Scope, Source};
 use super::libraries::Library;
 use super::tokens::{Call, Kind, Token, bracketed};
@@ -71,6 +73,9 @@ const KNOWN_PACKAGES: &str = "org.apache.kafka. org.springframework. reactor.kaf
 /// The ends of the names of classes that only hold constants or data.
 const DATA_ENDS: &str =
     "Constants Event Exception Groups Headers Names Record Topics Serializer Deserializer Serde";
+/// The parts of the keys whose value a literal dictionary may compute, as [`folded`] gives them.
+const HARMLESS: &str = "bootstrap brokerlist sasl ssl security clientid clientrack groupid groupinstance transactionalid serializer \
+    compression cb logger debug";
 /// The parts of the names that show writing, and reading.
 const TRAFFIC: [&str; 2] =
     ["roduce ublish .send .Send KafkaClient .emit", "onsume ubscribe Listener .poll .Poll Pattern"];
@@ -79,6 +84,8 @@ const TRAFFIC: [&str; 2] =
 pub(super) struct Site<'a> {
     pub place: Place,
     pub library: Library,
+    /// The indexes of the constructor's tokens, with its arguments.
+    pub tokens: Range<usize>,
     /// The constructor's arguments, if they are all of the client's settings.
     pub literal: Option<Vec<&'a [Token]>>,
 }
@@ -108,10 +115,11 @@ pub(super) fn sites<'a>(source: &'a Source, kind: ClientKind, neighbours: &[Sour
         for at in (0..source.tokens.len()).filter(|at| constructs(source, *at, names)) {
             let place = source.place(&source.tokens[at]);
             let knows_defaults = matches!(library, Library::Java | Library::Librdkafka);
-            let arguments = Call::at(&source.tokens[at..]).map(|call| call.arguments);
-            let literal = arguments.filter(|it| knows_defaults && are_literal(it, source));
+            let call = Call::at(&source.tokens[at..]);
+            let tokens = at..call.as_ref().map_or(at, |it| source.tokens.len() - it.after.len());
+            let literal = call.map(|it| it.arguments).filter(|it| knows_defaults && are_literal(it, source));
             if sites.iter().all(|known| known.place != place || known.library == library) {
-                sites.push(Site { place, library, literal });
+                sites.push(Site { place, library, tokens, literal });
             }
         }
         // Rust names the type wherever the client is used.
@@ -122,7 +130,7 @@ pub(super) fn sites<'a>(source: &'a Source, kind: ClientKind, neighbours: &[Sour
     sites
 }
 
-/// Returns true if the token at `at` calls one of the constructors, or makes it the base of a class.
+/// Returns true if the token at `at` calls one of the constructors, makes it the base of a class, or passes it on.
 fn constructs(source: &Source, at: usize, names: &str) -> bool {
     let tokens = &source.tokens;
     let word = &tokens[at];
@@ -150,10 +158,11 @@ fn constructs(source: &Source, at: usize, names: &str) -> bool {
     let is_used =
         Call::at(&tokens[at..]).is_some() || (source.is_in("go") && next == "{") || source.is_in("rs");
     let is_reference = word.text.strip_suffix(".new").is_some_and(is_named);
-    is_reference || (is_named(word.name()) && (is_used || is_base || next == "as"))
+    let is_passed_on = source.is_in("py") && (before(1) == "=" || before(2).ends_with("partial"));
+    is_reference || (is_named(word.name()) && (is_used || is_base || is_passed_on || next == "as"))
 }
 
-/// Returns true for a dictionary whose keys and deciding values are all written out, with nothing that could add to it.
+/// Returns true for a dictionary whose keys and values are all written out, with nothing that could add to it.
 fn are_literal(arguments: &[&[Token]], source: &Source) -> bool {
     let is_dictionary = |tokens: &[Token]| {
         let Some(open) = tokens.iter().position(|it| it.is("({")) else { return false };
@@ -167,9 +176,8 @@ fn are_literal(arguments: &[&[Token]], source: &Source) -> bool {
         let is_literal = |key: &Token, value: &[Token]| {
             let is_key = key.kind == Kind::Text || key.name().ends_with("_CONFIG") || source.is_in("cs");
             let is_written = |it: &Token| it.kind != Kind::Word || Scope::word_value(it).is_some();
-            is_key
-                && (!is_deciding(if key.kind == Kind::Text { &key.text } else { key.name() })
-                    || value.iter().all(is_written))
+            let is_harmless = HARMLESS.split_whitespace().any(|it| folded(&key.text).contains(it));
+            is_key && (is_harmless || value.iter().all(is_written))
         };
         let has_literals = if tokens[..open].last().is_some_and(|it| it.name() == "of") {
             entries.chunks(2).all(|pair| matches!(pair, [[key], value] if is_literal(key, value)))

@@ -14,7 +14,7 @@ use trial_text::folded;
 use super::client::{AUTO_COMMIT, Client, ISOLATION, Spelling};
 use super::code::Scope;
 use super::settings::{Setting, Settings};
-use super::tokens::Call;
+use super::tokens::{Call, Kind, Token};
 use super::{Application, Clients, Given};
 use crate::Place;
 
@@ -37,8 +37,8 @@ const OWN_NAMES: [(&str, &str); 16] = [
     ("retries", "retries"),
     ("transaction-id-prefix", "transactional.id"),
 ];
-const TEMPLATES: &str = "KafkaTemplate KafkaOperations KafkaProducerTemplate KafkaSender";
-const RECEIVERS: &str = "KafkaConsumerTemplate KafkaReceiver MessageListenerContainer";
+const TEMPLATES: &str = "KafkaTemplate KafkaOperations KafkaProducerTemplate KafkaSender .createProducer";
+const RECEIVERS: &str = "KafkaConsumerTemplate KafkaReceiver MessageListenerContainer .createConsumer";
 /// The parts of the names with which code changes the settings of producers, and of consumers.
 const CHANGERS: [&str; 2] = [
     "DefaultKafkaProducerFactory SenderOptions updateConfigs setTransactionIdPrefix WithConfigurationOverride",
@@ -180,6 +180,13 @@ fn read_listener(app: &Application<'_>, scope: Scope<'_>, call: &Call<'_>, clien
         Some(Given { name: name.trim().to_owned(), setting: app.settings.resolved(&setting) })
     });
     let mut consumer = client(app, ClientKind::Consumer, &place, own.collect(), clients);
+    let is_computed = |it: &Token| {
+        it.kind == Kind::Word
+            || (it.kind == Kind::Text && (it.text.starts_with("#{") || !it.text.contains(['=', ':'])))
+    };
+    if consumer.unseen_at.is_none() && call.named("properties").into_iter().flatten().any(is_computed) {
+        consumer = open(app, ClientKind::Consumer, &place, Vec::new());
+    }
     consumer.topics = call.named("topics").map(|list| scope.topics(list)).unwrap_or_default();
     consumer.listens_at = Some(place.clone());
 

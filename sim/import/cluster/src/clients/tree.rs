@@ -15,7 +15,7 @@ use super::environments::is_before_production;
 use super::folders::{BUILDS, is_foreign, is_other_source_set, is_test};
 use super::manifests::Manifests;
 use super::settings::{self, Setting};
-use super::{observed, resources, unread};
+use super::{observed, resources, unread, values};
 use crate::documents::documents;
 use crate::notes::{Gap, Notes};
 use crate::{ImportError, Place, compose};
@@ -31,6 +31,8 @@ const OF_DEPLOYMENTS: &str =
 /// The parts of the words that make a file of code worth reading.
 const OF_KAFKA: &str = "kafka topic sarama franz-go goka faust quixstreams parallelconsumer decaton silverback \
     reactive.messaging cloud.stream @springbootapplication";
+/// The parts of the names of the files from which such code may take its values.
+const OF_SETTINGS: [&str; 4] = ["conf", "const", "env", "setting"];
 /// The folders whose scripts and manifests are for readers or for CI.
 const ASIDE: &str = ".buildkite .circleci .gitlab ci doc docs examples samples smoke smoke-tests smoke_tests";
 const TEST_COMMANDS: [(&str, &str); 8] = [
@@ -84,6 +86,8 @@ pub(super) struct Module {
     /// The variables and options that its Dockerfile and its container give it, in rising precedence.
     pub environment: Vec<Setting>,
     pub is_on_kubernetes: bool,
+    /// The ConfigMaps of its container that the repository lacks.
+    pub missing_variables: Vec<String>,
     /// The entries of the `.env` files in and above it.
     pub variables: Vec<Setting>,
 }
@@ -280,7 +284,7 @@ impl Tree {
     /// Keeps a text for the search for stray values.
     fn keep_text(&mut self, path: &Path, root: &Path, text: &str) {
         self.seen.push(path.to_owned());
-        let is_idle_code = is_code(path) && !text.to_lowercase().contains("kafka") && !text.contains("auto.");
+        let is_idle_code = is_code(path) && !text.to_lowercase().contains("kafka") && !values::may_set(text);
         let is_small = text.len() as u64 <= FILE_BYTES_MAX;
         // A notebook also holds prose and output.
         if is_small && !is_idle_code && extension(path) != "ipynb" {
@@ -326,7 +330,10 @@ impl Tree {
         if ending == "sh" && mentions(&["kafka-topics"]) {
             self.scripts.push((path.to_owned(), text.clone()));
         } else if CODE.contains(&&*ending) {
-            if OF_KAFKA.split_whitespace().any(|word| lower.contains(word)) {
+            let stem = name.to_lowercase();
+            if OF_KAFKA.split_whitespace().any(|word| lower.contains(word))
+                || OF_SETTINGS.iter().any(|it| stem.contains(it))
+            {
                 match Source::new(path, &text) {
                     Ok(source) => self.module_of(path, root).sources.push(source),
                     Err(why) => self.skip(path, &why),

@@ -5,7 +5,7 @@
 //! Nor is one in the YAML document, Terraform block, settings file or script's paragraph that describes a connector or a mirror.
 
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use trial_import_inputs::files::shown;
 use trial_sorted::{SortedMap, SortedSet};
@@ -13,6 +13,7 @@ use trial_text::folded;
 
 use super::Clients;
 use super::client::{RISKY, plain_value, risk};
+use super::environments::is_before_production;
 use super::unread::is_comment;
 use crate::Place;
 use crate::notes::Gap;
@@ -22,6 +23,9 @@ const OF_SENTENCES: &str = "are avoid because can cannot don't here is may means
     use uses using was when will with without would";
 /// The ends of the calls that take a message for people, in lower case.
 const OF_MESSAGES: &str = "debug( error( exception( info( warn( warning(";
+/// The parts of the names of such settings, as [`folded`] gives them.
+const OF_DELIVERY: &str = "idempoten offsetreset autocommit offsetstore isolationlevel transactionalid messagetimeout deliverytimeout \
+    frombeginning offsetsinitial startoffset";
 /// The words that may stand between a name and its value.
 const FILLERS: [&str; 8] = ["value", "str", "string", "String", "int", "bool", "Field", "default"];
 /// Stands between a variable's name and a value that Kubernetes takes from elsewhere.
@@ -38,6 +42,8 @@ pub(super) struct Stated {
     pub place: Place,
     /// The line of the name.
     pub named_at: Place,
+    /// True within a class for tests or developers, such as `TestingConfig`.
+    pub is_for_tests: bool,
 }
 
 /// Lists the values in some texts.
@@ -47,7 +53,11 @@ pub(super) fn stated(texts: &[(PathBuf, String)]) -> Vec<Stated> {
 
     let mut all = Vec::new();
     for (file, words) in &texts {
+        let mut is_for_tests = false;
         for (index, word) in words.iter().enumerate() {
+            if let ("class", Some(class)) = (word.text, words.get(index + 1)) {
+                is_for_tests = names_tests(class.text);
+            }
             let Some(name) = setting_in(word.text).or(variables.get(word.text).copied()) else { continue };
             let Some(next) = words[index + 1..].iter().take(4).find(|it| !FILLERS.contains(&it.text)) else {
                 continue;
@@ -58,11 +68,23 @@ pub(super) fn stated(texts: &[(PathBuf, String)]) -> Vec<Stated> {
             let value = plain_value(name, next.text.rsplit('.').next().unwrap_or_default());
             if !is_compared && (value.is_some() || next.text == FROM_ELSEWHERE) {
                 let [named_at, place] = [word.line, next.line].map(|line| Place::new(file, line));
-                all.push(Stated { name, value, key: word.text.to_owned(), place, named_at });
+                all.push(Stated { name, value, key: word.text.to_owned(), place, named_at, is_for_tests });
             }
         }
     }
     all
+}
+
+fn names_tests(class: &str) -> bool {
+    let parts = class.chars().flat_map(|it| it.is_uppercase().then_some(' ').into_iter().chain([it]));
+    is_before_production(Path::new(&String::from_iter(parts)))
+}
+
+/// Returns true for a text that may give a client a setting which bears on delivery, in any library's words.
+pub(super) fn may_set(text: &str) -> bool {
+    let text = folded(text);
+    OF_DELIVERY.split_whitespace().any(|it| text.contains(it))
+        || text.replace("backs", "").replace("tacks", "").contains("acks")
 }
 
 /// Returns true if a text has the name of a deciding setting.
@@ -73,7 +95,7 @@ pub(super) fn names_setting(text: &str) -> bool {
 impl Clients {
     pub(super) fn note_stray_values(&mut self, stated: &[Stated]) {
         let mut seen = SortedSet::new();
-        for Stated { name, value, place, named_at, .. } in stated {
+        for Stated { name, value, place, named_at, .. } in stated.iter().filter(|it| !it.is_for_tests) {
             let what = match value {
                 Some(value) if risk(name, value).is_none() => continue,
                 Some(value) => format!("has {name}={value}"),

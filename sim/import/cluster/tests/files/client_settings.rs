@@ -302,7 +302,7 @@ fn a_value_from_run_time_is_safe_and_a_random_group_is_not_judged() {
         &python("Consumer", "'group.id': 'a', 'enable.auto.commit': os.environ['AUTO']"),
         &["enable.auto.commit = false", "assumed enable.auto.commit=false, since"],
     );
-    assert_has(&python("Producer", "'retries': load()"), &["assumed the default for retries"]);
+    assert_has(&python("Producer", "'retries': load()"), &["kind = setting-guessed"]);
     for group in ["str(uuid.uuid4())", "g"] {
         assert_has(
             &python("Consumer", &format!("'group.id': {group}")),

@@ -229,7 +229,7 @@ fn a_log_from_production_overrules_the_files() {
                 \tsasl.jaas.config = hunter2\n\tvalue.serializer = class A\n\nINFO acks = 0\n";
     let in_json = json!({ "message": dump }).to_string();
     let of_compose = String::from_iter(dump.lines().map(|line| format!("shop-1  | {line}\r\n")));
-    for log in [dump, &in_json, &of_compose] {
+    for log in [dump, &in_json, &of_compose, &dump.replace("\n\t", " ")] {
         let repository =
             Repository::with(&[(PROPERTIES, "spring.kafka.producer.acks=all"), ("app.log", log)]);
         assert_has(&repository.import(None, &["app.log"]), &["acks=1 (app.log:1)", PASSES]);
@@ -259,4 +259,48 @@ fn one_broker_of_compose_hides_no_client() {
         &repository.import(None, &[]),
         &["defect: The Compose file has one broker", "nodes = 3", "acks = 0"],
     );
+}
+
+#[test]
+fn a_value_from_a_class_of_settings_is_followed_to_production() {
+    let code = PRODUCER.replace("Producer(**more)", "Producer(acks=settings.durability)");
+    let class = "class Settings:\n    durability: str = os.getenv('MODE', 'all')";
+    let repository =
+        Repository::with(&[(APP, &code), ("shop/config.py", class), ("Dockerfile", "FROM a\nENV MODE=0")]);
+    let report = repository.python("producer", ("acks", "all"), &[APP]);
+    assert_has(&repository.observe(std::slice::from_ref(&report)), &["acks=0 (Dockerfile:2)"]);
+
+    repository.save(APP, PRODUCER);
+    repository.save("shop/config.py", "class TestingConfig:\n    KAFKA = {'acks': 'all'}");
+    assert_has(&repository.observe(&[report]), &["since only the tests have all"]);
+}
+
+#[test]
+fn a_safe_value_hides_no_risky_one() {
+    let code = PRODUCER.replace("Producer(**more)", "Producer(acks='all', **load('producer.properties'))");
+    let repository =
+        Repository::with(&[(APP, &code), ("producer.properties", "bootstrap.servers=a\nacks=0")]);
+    let safe = repository.python("producer", ("acks", "all"), &[APP]);
+    assert_has(&repository.observe(std::slice::from_ref(&safe)), &["acks=0 (producer.properties:2)"]);
+
+    let repository = Repository::with(&[(APP, PRODUCER), ("shop/refunds.py", "make(acks=0)")]);
+    let safe = repository.python("producer", ("acks", "all"), &[APP]);
+    assert_has(&repository.observe(std::slice::from_ref(&safe)), &["unknown: shop/refunds.py:1 has acks=0"]);
+
+    // A doubt about another setting does not excuse it.
+    repository.save(TEST, "make(enable_idempotence=False)");
+    let mut risky = repository.python("producer", ("acks", "0"), &[APP]);
+    risky["given"] = json!(["acks", "enable.idempotence"]);
+    assert_has(&repository.observe(&[safe, risky]), &["acks=0 (shop/refunds.py:1)"]);
+}
+
+#[test]
+fn a_stale_or_mistyped_description_overrules_no_file() {
+    let description = "format = 1\n[[client]]\nlibrary = 'java'\nfrom_spring_boot = true\ngiven = ['acks']\nsettings.acks = 'all'";
+    let repository =
+        Repository::with(&[(PROPERTIES, "spring.kafka.producer.acks=0"), (FILE_NAME, description)]);
+    assert_has(&repository.import(None, &[]), &["acks=0", "have changed since"]);
+
+    repository.save(FILE_NAME, &description.replace("'all'", "'al'"));
+    assert_has(&repository.import(None, &[]), &["Trial does not know acks, or its value"]);
 }

@@ -325,6 +325,8 @@ fn settings_from_out_of_sight_are_guesses() {
         format!("c = {{{own}}}\nc.update(load())\nConsumer(c)"),
         format!("Consumer({{{own}, 'auto.offset.reset': os.environ['RESET']}})"),
         format!("c = {{{own}, {safe}}}\nConsumer(c)"),
+        format!("Consumer({{{own}, {safe}, 'default.topic.config': more()}})"),
+        format!("Consumer({{{own}, {safe}}})\nfunctools.partial(Consumer, load())"),
         format!("Consumer({{{own}, {safe}}}, **more)"),
         format!("class Own(Consumer): pass\nOwn({{{own}, {safe}}})"),
         "from confluent_kafka import Consumer as Reader\nReader(settings)".to_owned(),
@@ -575,4 +577,14 @@ c = Consumer({'bootstrap.servers': 'k', 'group.id': 'g'})\nc.subscribe(['orders'
     assert_has(&with(&reader.replace("orders", "carts")), &[SETTING, "producer's transaction"]);
     let both = format!("{writer}\np.produce('bills', b)");
     assert_has(&plain(&[("shop.py", &both), ("billing.py", reader)]), &[SETTING, "producer's transaction"]);
+}
+
+#[test]
+fn a_source_of_settings_that_the_repository_lacks_is_named() {
+    let pod = "apiVersion: v1\nkind: Pod\nspec: { containers: [{ name: shop, envFrom: [{ configMapRef: { name: own } }] }] }";
+    assert_has(&beside_sound(&[("k8s/shop.yaml", pod)]), &[FILES, "the ConfigMap own"]);
+
+    let with = |import| beside_sound(&[("shop/src/main/resources/application.properties", import)]);
+    assert_has(&with("spring.config.import=optional:consul:"), &[FILES, "consul"]);
+    assert_has(&with("spring.config.import=optional:file:local.yml"), &[NOTHING]);
 }

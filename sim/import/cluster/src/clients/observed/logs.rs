@@ -12,6 +12,7 @@ use super::{Library, Observed, Role, own_name};
 use crate::{ImportError, Place};
 
 const PART_BYTES: u64 = 1 << 20;
+const DUMP_LINES_MAX: usize = 200;
 const JAVA_HEADS: [(&str, Role); 2] =
     [("ProducerConfig values:", Role::Producer), ("ConsumerConfig values:", Role::Consumer)];
 /// A line that has none of these starts no dump, and names no topic.
@@ -30,8 +31,8 @@ struct Dump {
 #[derive(Default)]
 struct Reader {
     dumps: Vec<Dump>,
-    /// True while the lines belong to the last dump, which is Java's.
-    is_in_dump: bool,
+    /// The most lines that may still belong to the last dump, which is Java's. Other threads may write between them.
+    lines_left: usize,
     /// The latest dump of each client of librdkafka, by its name.
     latest: SortedMap<String, usize>,
 }
@@ -43,7 +44,7 @@ pub(in crate::clients) fn read(path: &Path) -> Result<Vec<Observed>, ImportError
     let mut number = 0;
     loop {
         let part = file.next_part(PART_BYTES);
-        if reader.is_in_dump || MARKS.iter().any(|mark| around(&part.text, mark).is_some()) {
+        if reader.lines_left > 0 || MARKS.iter().any(|mark| around(&part.text, mark).is_some()) {
             for (index, line) in part.text.lines().enumerate() {
                 reader.read_entry(line, || Place::new(&shown(path), number + index + 1));
             }
@@ -65,22 +66,26 @@ pub(super) fn reads_state(client_id: &str) -> bool {
 impl Reader {
     /// Reads a line of the file. In JSON or syslog, it may hold a whole dump.
     fn read_entry(&mut self, entry: &str, place: impl Fn() -> Place) {
-        if !self.is_in_dump && MARKS.iter().all(|mark| around(entry, mark).is_none()) {
+        if self.lines_left == 0 && MARKS.iter().all(|mark| around(entry, mark).is_none()) {
             return;
         }
 
         for line in unescaped(entry).lines().filter(|line| !line.trim().is_empty()) {
             if let Some((_, kind)) = JAVA_HEADS.iter().find(|(head, _)| line.contains(head)) {
                 self.begin(*kind, Library::Java, place());
-                self.is_in_dump = true;
+                self.lines_left = DUMP_LINES_MAX;
+                // Some collectors join a message's lines with spaces.
+                for words in Vec::from_iter(line.split_whitespace()).windows(3).filter(|it| it[1] == "=") {
+                    self.read_javas(words[0], words[2]);
+                }
             } else if let Some((_, rest)) = line.split_once("|CONF|") {
                 self.read_librdkafkas(rest, place());
-            } else if self.is_in_dump
+            } else if self.lines_left > 0
                 && let Some((name, value)) = pair(line)
             {
                 self.read_javas(name, value);
             } else {
-                self.is_in_dump = false;
+                self.lines_left = self.lines_left.saturating_sub(1);
                 self.read_subscription(line);
             }
         }
@@ -95,12 +100,16 @@ impl Reader {
 
     fn read_javas(&mut self, name: &str, value: &str) {
         let Some(dump) = self.dumps.last_mut() else { return };
-        dump.client.set(name, value);
+        if !dump.client.settings.contains_key(name) {
+            dump.client.set(name, value);
+        }
         if name == "client.id" {
             value.clone_into(&mut dump.id);
         } else if name.ends_with("serializer") {
             dump.formats += value;
-            self.is_in_dump = !name.starts_with("value.");
+        }
+        if name.starts_with("value.") {
+            self.lines_left = 0;
         }
     }
 

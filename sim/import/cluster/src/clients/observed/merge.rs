@@ -4,7 +4,8 @@
 //! gets the value that production has:
 //!
 //! - The files of a framework are exact, and the tests may have their own. So the files win.
-//! - A value that the code or the files state wins if the tests have only replaced it, or if it is less safe.
+//! - A value that the code or the files state wins if the tests have only replaced it, or if it is less safe and comes from a
+//!   variable or a file.
 //! - A value that only the tests state, or that production contradicts, is unknown, and a pass is inconclusive.
 //! - Any other value is the one that was seen. So is any value from production's log, unless the files have become less safe.
 
@@ -12,6 +13,7 @@ use std::path::Path;
 
 use trial_client::properties::ClientKind;
 use trial_import_inputs::files::shown;
+use trial_text::folded;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{FILE_NAME, Library, Observed, Owner, Role};
@@ -20,8 +22,8 @@ use crate::clients::client::{
     AUTO_COMMIT, Client, InForce, Offsets, Origin, STORE, Spelling, is_safety, is_valid, risk, safety_names,
 };
 use crate::clients::settings::Setting;
-use crate::clients::tree::{Module, Tree, small_text};
-use crate::clients::values::Stated;
+use crate::clients::tree::{Module, Tree, is_code, small_text};
+use crate::clients::values::{Stated, may_set};
 use crate::clients::{Clients, role};
 use crate::notes::Gap;
 
@@ -98,18 +100,29 @@ impl Evidence<'_> {
                 small_text(Path::new(&place.file)).lines().map(|line| format!("{}\n", line.trim_end())),
             );
         }
-        for Stated { name, value, .. } in
-            self.stated.iter().filter(|it| is_near(&it.place.file) && !clients.is_read_exactly(&it.place))
+        for (path, own) in
+            self.tree.texts.iter().filter(|(path, _)| is_near(&Place::new(&shown(path), 1).file))
         {
-            text += &format!("{name}={value:?}\n");
+            let lines = (1..).zip(own.lines()).filter(|(_, line)| may_set(line) || line.contains("etries"));
+            let unread =
+                lines.filter(|(number, _)| !clients.is_read_exactly(&Place::new(&shown(path), *number)));
+            text.extend(unread.map(|(_, line)| line.trim()));
         }
+        for client in
+            clients.all.iter().filter(|it| it.unseen_at.as_ref().is_some_and(|place| is_near(&place.file)))
+        {
+            text.extend(client.stated.iter().map(|(name, it)| format!("{name}={}", it.value)));
+        }
+
+        // A value that none of the application's code gave may come from any dependency.
+        let is_of_library =
+            built_at.is_empty() && seen.given.iter().flatten().any(|it| is_safety(it) && it != AUTO_COMMIT);
         for module in modules {
             let lines = module.build.lines().chain(module.parent_builds.lines());
-            text.extend(
-                lines
-                    .filter(|line| ["kafka", "sarama", "franz"].iter().any(|it| line.contains(it)))
-                    .map(str::trim),
-            );
+            let counts = |line: &&str| {
+                is_of_library || ["kafka", "sarama", "franz"].iter().any(|it| line.contains(it))
+            };
+            text.extend(lines.filter(counts).map(str::trim));
         }
         format!("{:016x}", xxh3_64(text.as_bytes()))
     }
@@ -123,9 +136,13 @@ impl Clients {
         for seen in evidence.observed {
             let pairing = evidence.pairing(seen);
             let partners = pairing.partners(&self.all, &all);
-            let is_exact =
-                !partners.is_empty() && partners.iter().all(|it| self.all[*it].unseen_at.is_none());
-            if seen.log.is_none() && !is_exact && seen.digest != evidence.digest(seen, self) {
+            // An exact reading cannot go stale, unless the observation has overruled it.
+            let is_exact = |index: &usize| {
+                self.all[*index].unseen_at.is_none()
+                    && pairing.merged(Some(*index), self).client.config == self.all[*index].config
+            };
+            let needs_digest = seen.log.is_none() && (partners.is_empty() || !partners.iter().all(is_exact));
+            if needs_digest && seen.digest != evidence.digest(seen, self) {
                 has_changed = true;
             } else if !partners.is_empty() {
                 all.extend(partners.into_iter().map(|index| pairing.merged(Some(index), self)));
@@ -135,9 +152,17 @@ impl Clients {
         }
 
         // A test that passes its own values says nothing against another that has seen production's.
-        let settled =
-            Vec::from_iter(all.iter().filter(|it| it.doubts.is_empty()).filter_map(|it| it.partner));
-        all.retain(|it| it.doubts.is_empty() || it.partner.is_none_or(|index| !settled.contains(&index)));
+        let settled = Vec::from_iter(
+            all.iter().filter(|it| it.doubts.is_empty()).map(|it| (it.partner, it.client.risks())),
+        );
+        let is_covered = |it: &Merged| {
+            settled.iter().any(|(partner, risks)| {
+                partner.is_some()
+                    && *partner == it.partner
+                    && it.client.risks().iter().all(|own| risks.contains(own))
+            })
+        };
+        all.retain(|it| it.doubts.is_empty() || !is_covered(it));
         self.replace_with(all, evidence);
 
         if has_changed {
@@ -226,7 +251,11 @@ impl Pairing<'_> {
         if candidates.is_empty() && nearest.is_some() {
             candidates = among(&|it| it.built_at.as_ref() == nearest);
         } else if candidates.is_empty() && (seen.given.is_none() || seen.log.is_some()) {
-            candidates = among(&|it| it.library.may_be(seen.library));
+            // Tests may choose their own topics, but production's log has the real ones.
+            let may_fit = |it: &Client| {
+                seen.log.is_none() || seen.topics.is_empty() || it.topics.is_empty() || shares_topic(it)
+            };
+            candidates = among(&|it| it.library.may_be(seen.library) && may_fit(it));
         } else if candidates.is_empty() && (self.built_at.is_empty() || seen.from_spring_boot) {
             candidates = among(&|it| it.built_at.is_none() && is_in_module(it));
         } else if candidates.is_empty() {
@@ -254,8 +283,10 @@ impl Pairing<'_> {
         if fitting.iter().all(is_shared) && self.module.is_some() {
             return candidates.into_iter().filter(is_shared).collect();
         }
+        // One client that is tested twice must not stand for another that never ran.
+        let is_blind = seen.given.is_none() && seen.log.is_none();
         let first_free = fitting.iter().position(|at| merged.iter().all(|it| it.partner != Some(*at)));
-        fitting.rotate_left(first_free.unwrap_or(0));
+        fitting.rotate_left(first_free.filter(|_| !is_blind).unwrap_or(0));
         fitting.truncate(1);
         fitting
     }
@@ -311,6 +342,16 @@ impl Pairing<'_> {
             }
         }
 
+        let is_cut_off = |name| name != STORE && !seen.settings.contains_key(name);
+        if let Some(log) = seen
+            .log
+            .as_ref()
+            .filter(|_| is_exact && seen.given.is_none() && safety_names(merged.client.kind).any(is_cut_off))
+        {
+            merged
+                .doubts
+                .push(format!("the files' settings for the client of {log}, since that dump is incomplete"));
+        }
         if merged.client.library == Library::Aiokafka {
             merged.client.commit_ahead();
         }
@@ -439,7 +480,13 @@ impl Pairing<'_> {
             };
             let hint =
                 if client.library == Library::Librdkafka { " (a log with debug=conf does)" } else { "" };
-            return if is_needed { Err(format!("its requests did not show that{hint}")) } else { Ok(()) };
+            return if is_needed {
+                Err(seen.log.as_ref().map_or(format!("its requests did not show that{hint}"), |log| {
+                    format!("the dump at {log} is incomplete")
+                }))
+            } else {
+                Ok(())
+            };
         };
 
         let in_force = self.in_production(name, &value, stated)?;
@@ -453,31 +500,43 @@ impl Pairing<'_> {
     fn in_production(&self, name: &str, value: &str, mut stated: Vec<&InForce>) -> Result<InForce, String> {
         let seen = self.seen;
         let is_given = self.is_given(name);
-        if let Some(same) = stated.iter().find(|it| is_given && it.value == value) {
-            return Ok(InForce::clone(same));
-        }
+        let same = stated.iter().find(|it| is_given && it.value == value).copied();
+
+        let lines = self.evidence.stated.iter().filter(|it| it.name == name);
+        let (of_tests, lines): (Vec<&Stated>, Vec<&Stated>) = lines.partition(|it| it.is_for_tests);
+        let (same_lines, others): (Vec<&Stated>, Vec<&Stated>) =
+            lines.into_iter().partition(|it| it.value == Some(value));
+        let is_of_tests = is_given
+            && (seen.also_in_tests.contains(name) || of_tests.iter().any(|it| it.value == Some(value)));
+        let is_risky = risk(name, value).is_some();
 
         // A value that another client has is not this one's.
         let is_explained = |other: &str| {
             self.evidence.observed.iter().any(|it| it.settings.get(name).is_some_and(|own| own == other))
         };
         stated.retain(|it| it.value != value && !is_explained(&it.value));
-        let is_of_tests = is_given && seen.also_in_tests.contains(name);
-        if let Some(worst) = stated.into_iter().max_by_key(|it| risk(name, &it.value)) {
-            return match &worst.origin {
-                _ if is_of_tests || risk(name, &worst.value) > risk(name, value) => Ok(worst.clone()),
-                Origin::Set(own) if seen.log.is_none() => {
-                    Err(format!("it ran with {value}, but {} has {}", own.place, worst.value))
-                }
-                _ => Ok(self.as_seen(name, value)),
-            };
+        let worst = stated.into_iter().max_by_key(|it| risk(name, &it.value));
+        if let Some(worst @ InForce { origin: Origin::Set(own), .. }) = worst {
+            let is_worse = risk(name, &worst.value) > risk(name, value);
+            // A literal may be overwritten or ignored, or lie on a branch that only production takes.
+            let is_literal = is_code(Path::new(&own.place.file))
+                && folded(&own.key).contains(&folded(name))
+                && !own.key.contains(' ');
+            if (is_of_tests && same.is_none()) || (is_worse && !is_literal) {
+                return Ok(worst.clone());
+            }
+            let is_overwritten =
+                same.is_some() || seen.log.is_some() || (is_risky && is_given && !same_lines.is_empty());
+            if is_worse || !is_overwritten {
+                return Err(format!("it ran with {value}, but {} has {}", own.place, worst.value));
+            }
+        }
+        if let Some(same) = same {
+            return Ok(same.clone());
         }
 
-        let lines = self.evidence.stated.iter().filter(|it| it.name == name);
-        let (same, others): (Vec<&Stated>, Vec<&Stated>) = lines.partition(|it| it.value == Some(value));
         let contrary = others.iter().find(|it| it.value.is_some_and(|own| !is_explained(own)));
-        let is_risky = risk(name, value).is_some();
-        match (&same[..], contrary) {
+        match (&same_lines[..], contrary) {
             _ if seen.log.is_some() => Ok(self.as_seen(name, value)),
             _ if seen.owner == Owner::Unknown && is_risky => {
                 Err(format!("the one with {value} may be a test's own"))

@@ -20,7 +20,7 @@ use trial_client::properties::ClientKind;
 use trial_import_inputs::files::{self, shown};
 use trial_sorted::{SortedMap, SortedSet};
 
-use super::client::{ACKS, plain_value};
+use super::client::{ACKS, is_safety, plain_value};
 use crate::{ImportError, Place};
 
 pub(super) use self::merge::Evidence;
@@ -195,7 +195,7 @@ fn own_name(name: &str) -> &str {
 pub(super) fn read(path: &Path) -> Result<Vec<Observed>, ImportError> {
     let again = "write it again with `trial campaign . -- COMMAND`";
     let text = files::read(path)?;
-    let file: DescriptionFile = toml::from_str(&text).map_err(|error| {
+    let mut file: DescriptionFile = toml::from_str(&text).map_err(|error| {
         let line = error.span().map_or(1, |span| text[..span.start].matches('\n').count() + 1);
         ImportError::new(Place::new(&shown(path), line), format!("{}; mend it, or {again}", error.message()))
     })?;
@@ -205,7 +205,22 @@ pub(super) fn read(path: &Path) -> Result<Vec<Observed>, ImportError> {
             format!("has format {}, and this Trial reads {FORMAT}; {again}", file.format),
         ));
     }
-    Ok(file.client)
+
+    let mut settings = file.client.iter_mut().flat_map(|it| it.settings.iter_mut());
+    let unknown = settings.find_map(|(name, value)| match plain_value(name, value) {
+        Some(plain) => {
+            plain.clone_into(value);
+            None
+        }
+        None => (is_safety(name) || !SETTINGS.contains(&name.as_str())).then(|| name.clone()),
+    });
+    match unknown {
+        Some(name) => Err(ImportError::new(
+            shown(path),
+            format!("Trial does not know {name}, or its value; mend it, or {again}"),
+        )),
+        None => Ok(file.client),
+    }
 }
 
 /// Returns the text of a description.

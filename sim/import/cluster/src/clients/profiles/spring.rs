@@ -22,8 +22,8 @@ const ROOTS: [&str; 3] = [
 ];
 /// In rising precedence.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "properties"];
-/// The sources of imports that may be absent, hold only secrets, or are a config server.
-const NOT_MISSED: [&str; 6] = ["optional:", "vault", "secret", "configtree:", "sm:", "configserver:"];
+/// The sources of imports that hold only secrets, or are a config server.
+const NOT_MISSED: [&str; 5] = ["vault", "secret", "configtree:", "sm:", "configserver:"];
 /// The settings with which a container has Spring Boot look elsewhere.
 const RELOCATIONS: [&str; 4] = [
     "spring.config.location",
@@ -199,12 +199,12 @@ impl Loader<'_> {
             }
 
             let missing = without_login(import);
-            let is_missed = NOT_MISSED.iter().all(|it| !import.contains(it)) || import.contains("${");
-            if found.len() == before
-                && is_missed
-                && !import.contains("configserver:")
-                && !self.profiled.missing.contains(&missing)
-            {
+            // An optional server may well be there in production.
+            let is_file =
+                ["file:", "classpath:"].iter().any(|it| bare.starts_with(it)) || !bare.contains(':');
+            let may_lack = import.starts_with("optional:") && is_file && !import.contains("${");
+            let is_missed = !may_lack && NOT_MISSED.iter().all(|it| !import.contains(it));
+            if found.len() == before && is_missed && !self.profiled.missing.contains(&missing) {
                 self.profiled.missing.push(missing);
             }
         }
