@@ -6,9 +6,9 @@ use trial_text::folded;
 
 use super::libraries::Library;
 use super::settings::{Setting, UNKNOWN};
-use super::{Clients, Given, role};
+use super::{Clients, Given};
+use crate::Place;
 use crate::notes::Gap;
-use crate::{Advice, Place};
 
 pub(super) const ACKS: &str = "acks";
 pub(super) const AUTO_COMMIT: &str = "enable.auto.commit";
@@ -188,6 +188,11 @@ impl Client {
 
     /// Returns the value in force of a setting that decides, in one spelling.
     pub(super) fn effective(&self, name: &str) -> Option<&str> {
+        // Java's client gives up its default idempotence for a weaker `acks`.
+        if name == IDEMPOTENCE && !self.config.contains_key(name) && self.effective(ACKS) != Some("all") {
+            return Some("false");
+        }
+
         let default = DEFAULTS.iter().find(|(own, _)| *own == name).map(|(_, value)| *value);
         self.value(name).map(|value| plain_value(name, value).unwrap_or(value)).or(default)
     }
@@ -409,124 +414,6 @@ impl Client {
     pub(super) fn place(&self) -> &Place {
         self.listens_at.as_ref().or(self.built_at.as_ref()).unwrap_or(&self.home)
     }
-
-    /// Gives the values that decide in one line, each with its source.
-    pub(super) fn sources(&self) -> String {
-        let mut values = Vec::new();
-        for name in safety_names(self.kind) {
-            let source = match self.config.get(name).map(|it| &it.origin) {
-                Some(Origin::Set(setting)) => setting.place.to_string(),
-                Some(Origin::Default(whose)) => format!("{whose} default"),
-                Some(Origin::Unknown(_) | Origin::Unseen) => "assumed".to_owned(),
-                Some(Origin::Seen { log, .. }) => {
-                    log.as_ref().map_or("observed".to_owned(), Place::to_string)
-                }
-                None => "default".to_owned(),
-            };
-            let is_idle = match name {
-                STORE => self.value(AUTO_COMMIT) == Some("false"),
-                AUTO_COMMIT => !self.config.contains_key(name) && !self.library.may_be(Library::Java),
-                _ => false,
-            };
-            values.extend(
-                self.effective(name).filter(|_| !is_idle).map(|value| format!("{name}={value} ({source})")),
-            );
-        }
-        format!("{} {}: {}", role(self.kind), self.place(), values.join(", "))
-    }
-
-    /// Says where the value of a setting comes from.
-    pub fn locate(&self, name: &str) -> Advice {
-        match self.config.get(name) {
-            Some(InForce { origin: Origin::Set(it), value }) => {
-                Advice::at(&it.place, format!("{} is {value}", it.key))
-            }
-            Some(InForce { origin: Origin::Seen { log, is_given: true }, value }) => Advice::at(
-                log.as_ref().unwrap_or(self.place()),
-                format!("the client ran with {name}={value}"),
-            ),
-            _ => Advice::at(&self.home, format!("{name} is not set, so {}", self.default_of(name))),
-        }
-    }
-
-    /// Says how to give a setting this value.
-    pub fn change(&self, name: &str, value: &str) -> Advice {
-        match self.config.get(name) {
-            // Such a client's commits before processing come from its auto commit.
-            Some(InForce { origin: Origin::Set(it), .. })
-                if name == STORE && self.library.may_be(Library::Java) =>
-            {
-                Advice::change(it, "false")
-            }
-            Some(_) if name == STORE && !self.library.is_librdkafka() => self.change(AUTO_COMMIT, "false"),
-            Some(InForce { origin: Origin::Seen { log: Some(log), .. }, value: seen }) => {
-                let text = format!(
-                    "production runs with {name}={seen}; give that client {name}={value}{}",
-                    consequence(name, value)
-                );
-                Advice::at(log, text)
-            }
-            Some(InForce { origin: Origin::Seen { is_given: true, .. }, value: seen })
-                if self.safe_code(name, value).is_none() =>
-            {
-                let text = format!(
-                    "change {name} from {seen} to {value} in the code or library that gives it to this client"
-                );
-                Advice::at(self.built_at.as_ref().unwrap_or(self.place()), text + consequence(name, value))
-            }
-            Some(InForce { origin: Origin::Set(it), .. })
-                if let Some(code) =
-                    self.safe_code(name, value).filter(|_| it.place.file.ends_with(".go")) =>
-            {
-                Advice::at(&it.place, format!("write {code}"))
-            }
-            Some(InForce { origin: Origin::Set(it) | Origin::Unknown(it), .. }) => {
-                let advice = Advice::change(it, value);
-                Advice { text: advice.text + consequence(name, value), ..advice }
-            }
-            _ => {
-                let (added, default) = (self.spelled(name, value), self.default_of(name));
-                Advice::at(
-                    &self.home,
-                    format!("add {added}{}; without it, {default}", consequence(name, value)),
-                )
-            }
-        }
-    }
-
-    fn default_of(&self, name: &str) -> String {
-        match self.config.get(name) {
-            Some(InForce { origin: Origin::Default(whose), value }) => {
-                format!("{whose} default {value} applies")
-            }
-            Some(InForce { origin: Origin::Seen { .. }, value }) => format!("it runs with {name}={value}"),
-            _ => "the client's default applies".to_owned(),
-        }
-    }
-
-    fn safe_code(&self, name: &str, value: &str) -> Option<&'static str> {
-        self.library.safe_code(name).filter(|_| risk(name, value).is_none())
-    }
-
-    fn spelled(&self, name: &str, value: &str) -> String {
-        if let Some(code) = self.safe_code(name, value) {
-            return code.to_owned();
-        }
-
-        let key = match &self.spelling {
-            Spelling::SpringBoot => super::spring::key(self.kind, name),
-            Spelling::Prefixed(prefix) => format!("{prefix}{name}"),
-            Spelling::Code if !self.library.has_map() => {
-                return format!("what this library has for {name}={value}");
-            }
-            Spelling::Code => return format!("\"{name}\" = \"{value}\" to the client's settings"),
-            Spelling::DotNet => {
-                name.split('.').flat_map(|word| [word[..1].to_uppercase(), word[1..].to_owned()]).collect()
-            }
-        };
-        let is_yaml = [".yml", ".yaml", ".json"].iter().any(|ending| self.home.file.ends_with(ending));
-        format!("{key}{}{value}", if is_yaml { ": " } else { "=" })
-    }
 }
 
 /// Returns false for a name that must not reach the scenario, whatever prefix it has.
@@ -566,13 +453,4 @@ pub(super) fn plain_value(name: &str, word: &str) -> Option<&'static str> {
 /// Ranks a value by the harm that it can do. A safe one has no rank.
 pub(super) fn risk(name: &str, value: &str) -> Option<usize> {
     RISKY.iter().position(|it| *it == (name, value))
-}
-
-/// Names the work that a setting leaves to the application's code.
-fn consequence(name: &str, value: &str) -> &'static str {
-    match (name, value) {
-        (STORE, "false") => ", and store each offset once its record is processed",
-        ("enable.auto.commit", "false") => ", and commit once the records are processed",
-        _ => "",
-    }
 }

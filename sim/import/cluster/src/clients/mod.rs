@@ -11,6 +11,7 @@
 //!    -> rules: the settings that Kafka refuses; aside: the mistakes that would hide all others
 //!    -> values, unread, commands, resources, creations: the signs of settings, clients, topics and brokers that all these have missed
 //!    -> load: their topics and workloads, and stand-ins for the missing ends
+//!    -> advice: the way from a setting back to its line
 //! ```
 //!
 //! Architecture invariant: addresses are never read, and only the settings that Trial's clients act on are kept. A
@@ -20,6 +21,7 @@
 //! To add a framework, write a file beside `quarkus.rs` that builds a `Client` with its defaults, call it in
 //! `read_module`, and name the framework in `docs/how-to/campaigns.md`.
 
+mod advice;
 mod aside;
 mod client;
 mod code;

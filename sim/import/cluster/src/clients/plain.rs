@@ -239,13 +239,15 @@ pub(super) fn read(app: &Application<'_>, has_framework: bool, clients: &mut Cli
     let app = &Application { settings: if has_framework { app.settings } else { &own }, ..*app };
 
     let before = clients.all.len();
-    let has_sign = !sites::signs(module, app.sources, false).is_empty();
+    let builds = |kind| module.sources.iter().any(|it| !sites::sites(it, kind, &module.sources).is_empty());
+    let has_sign =
+        !sites::signs(module, app.sources, builds(ClientKind::Producer) || builds(ClientKind::Consumer))
+            .is_empty();
     for kind in [ClientKind::Producer, ClientKind::Consumer] {
-        let mut has_code = has_sign;
+        let has_code = has_sign || builds(kind);
         for scope in app.scopes() {
             for site in sites::sites(scope.source, kind, &module.sources) {
                 read_site(app, scope, &site, kind, &files, clients);
-                has_code = true;
             }
         }
 

@@ -1,29 +1,18 @@
 //! Puts the clients that were seen to run in place of those that the files and the code only suggest.
 //!
-//! Each observed client is paired with the one that is built at its place, or has its topics. Then each setting that decides
-//! gets the value that production has:
-//!
-//! - The files of a framework are exact, and the tests may have their own. So the files win.
-//! - A value that the code or the files state wins if the tests have only replaced it, or if it is less safe and comes from a
-//!   variable or a file.
-//! - A value that only the tests state, or that production contradicts, is unknown, and a pass is inconclusive.
-//! - Any other value is the one that was seen. So is any value from production's log, unless the files have become less safe.
+//! Each observed client is paired with the one that is built at its place, or has its topics. `weigh` then
+//! gives it production's values.
 
 use std::path::Path;
 
 use trial_client::properties::ClientKind;
 use trial_import_inputs::files::shown;
-use trial_text::folded;
-use xxhash_rust::xxh3::xxh3_64;
 
 use super::{FILE_NAME, Library, Observed, Owner, Role};
 use crate::Place;
-use crate::clients::client::{
-    AUTO_COMMIT, Client, InForce, Offsets, Origin, STORE, Spelling, is_safety, is_valid, risk, safety_names,
-};
-use crate::clients::settings::Setting;
-use crate::clients::tree::{Module, Tree, is_code, small_text};
-use crate::clients::values::{Stated, may_set};
+use crate::clients::client::{Client, Offsets, Origin, STORE, Spelling, is_safety, is_valid, safety_names};
+use crate::clients::tree::{Module, Tree};
+use crate::clients::values::Stated;
 use crate::clients::{Clients, role};
 use crate::notes::Gap;
 
@@ -38,11 +27,11 @@ pub(in crate::clients) struct Evidence<'a> {
 }
 
 /// One observed client, with all that is known beside it.
-struct Pairing<'a> {
-    evidence: &'a Evidence<'a>,
-    seen: &'a Observed,
-    built_at: Vec<Place>,
-    module: Option<&'a Module>,
+pub(super) struct Pairing<'a> {
+    pub evidence: &'a Evidence<'a>,
+    pub seen: &'a Observed,
+    pub built_at: Vec<Place>,
+    pub module: Option<&'a Module>,
 }
 
 /// A client that has taken an observation.
@@ -59,7 +48,7 @@ impl Evidence<'_> {
         Place::new(&shown(&self.root.join(inner)), line)
     }
 
-    fn pairing<'a>(&'a self, seen: &'a Observed) -> Pairing<'a> {
+    pub(super) fn pairing<'a>(&'a self, seen: &'a Observed) -> Pairing<'a> {
         let built_at = Vec::from_iter(seen.built_at.iter().map(|it| self.place(&it.file, it.line)));
         let inner =
             seen.listener.as_ref().or(seen.built_at.first().map(|it| &it.file)).or(seen.folder.as_ref());
@@ -72,59 +61,6 @@ impl Evidence<'_> {
                 .max_by_key(|it| it.folder.as_os_str().len())
         };
         Pairing { evidence: self, seen, built_at, module: inner.and_then(around) }
-    }
-
-    /// Hashes what may decide a client's settings and is not read exactly: its code, stated values, and the libraries' versions.
-    pub fn digest(&self, seen: &Observed, clients: &Clients) -> String {
-        let Pairing { built_at, module, .. } = self.pairing(seen);
-        let modules = Vec::from_iter(
-            self.tree.modules.iter().filter(|it| module.is_none_or(|own| own.folder == it.folder)),
-        );
-        let is_near = |file: &str| {
-            module.is_none_or(|it| {
-                Path::new(file).starts_with(it.folder.strip_prefix(".").unwrap_or(&it.folder))
-            })
-        };
-
-        let open = clients
-            .all
-            .iter()
-            .filter(|it| built_at.is_empty() && it.kind == seen.kind.kind())
-            .filter_map(|it| it.unseen_at.as_ref());
-        let signs = clients.signs.iter().filter(|_| built_at.is_empty()).map(|(_, sign)| &sign.place);
-        let mut text = String::new();
-        for place in
-            built_at.iter().chain(open).chain(signs).filter(|it| built_at.contains(it) || is_near(&it.file))
-        {
-            text.extend(
-                small_text(Path::new(&place.file)).lines().map(|line| format!("{}\n", line.trim_end())),
-            );
-        }
-        for (path, own) in
-            self.tree.texts.iter().filter(|(path, _)| is_near(&Place::new(&shown(path), 1).file))
-        {
-            let lines = (1..).zip(own.lines()).filter(|(_, line)| may_set(line) || line.contains("etries"));
-            let unread =
-                lines.filter(|(number, _)| !clients.is_read_exactly(&Place::new(&shown(path), *number)));
-            text.extend(unread.map(|(_, line)| line.trim()));
-        }
-        for client in
-            clients.all.iter().filter(|it| it.unseen_at.as_ref().is_some_and(|place| is_near(&place.file)))
-        {
-            text.extend(client.stated.iter().map(|(name, it)| format!("{name}={}", it.value)));
-        }
-
-        // A value that none of the application's code gave may come from any dependency.
-        let is_of_library =
-            built_at.is_empty() && seen.given.iter().flatten().any(|it| is_safety(it) && it != AUTO_COMMIT);
-        for module in modules {
-            let lines = module.build.lines().chain(module.parent_builds.lines());
-            let counts = |line: &&str| {
-                is_of_library || ["kafka", "sarama", "franz"].iter().any(|it| line.contains(it))
-            };
-            text.extend(lines.filter(counts).map(str::trim));
-        }
-        format!("{:016x}", xxh3_64(text.as_bytes()))
     }
 }
 
@@ -163,36 +99,41 @@ impl Clients {
             })
         };
         all.retain(|it| it.doubts.is_empty() || !is_covered(it));
+        self.note_unobserved(&all, evidence, has_changed);
         self.replace_with(all, evidence);
+    }
 
+    fn note_unobserved(&mut self, all: &[Merged], evidence: &Evidence<'_>, has_changed: bool) {
         if has_changed {
             let note = format!(
                 "the code or the settings of a client have changed since {FILE_NAME} was written; run `{}` again",
                 self.command
             );
-            self.notes.add(Gap::Setting, note);
+            return self.notes.add(Gap::Setting, note);
+        }
+
+        let has_tests = evidence.observed.iter().any(|it| it.log.is_none()) || evidence.observed.is_empty();
+        let (lacking, remedy) = if has_tests {
+            ("the tests never used", "observe a test that does")
+        } else {
+            ("the log does not show", "add the log of its start")
+        };
+        for (index, client) in self.all.iter().enumerate() {
+            if all.iter().all(|it| it.partner != Some(index)) {
+                self.notes.add(
+                    Gap::Client,
+                    format!("{lacking} the {} of {}; {remedy}", role(client.kind), client.place()),
+                );
+            }
         }
     }
 
     fn replace_with(&mut self, all: Vec<Merged>, evidence: &Evidence<'_>) {
-        let has_tests = evidence.observed.iter().any(|it| it.log.is_none()) || evidence.observed.is_empty();
-        let (lacking, remedy) = if has_tests {
-            ("the tests never used", "add a test that does")
-        } else {
-            ("the log does not show", "add the log of its start")
-        };
-        for (index, mut client) in std::mem::take(&mut self.all).into_iter().enumerate() {
-            if all.iter().any(|it| it.partner == Some(index)) {
-                continue;
+        for (index, client) in std::mem::take(&mut self.all).into_iter().enumerate() {
+            // One that was not observed has its note already.
+            if all.iter().all(|it| it.partner != Some(index)) {
+                self.all.push(Client { unseen_at: None, ..client });
             }
-
-            let place = client.place();
-            self.notes.add(
-                Gap::Client,
-                format!("{lacking} the {} of {place} as it is now; {remedy}", role(client.kind)),
-            );
-            client.unseen_at = None;
-            self.all.push(client);
         }
 
         let alone = Vec::from_iter(all.iter().filter(|it| it.partner.is_none()).map(|it| &it.client));
@@ -407,153 +348,5 @@ impl Pairing<'_> {
             client.offsets = Offsets::Anonymous;
         }
         client
-    }
-
-    fn as_seen(&self, name: &str, value: &str) -> InForce {
-        let origin = Origin::Seen { log: self.seen.log.clone(), is_given: self.is_given(name) };
-        InForce { value: value.to_owned(), origin }
-    }
-
-    fn is_given(&self, name: &str) -> bool {
-        self.seen.given.as_ref().is_none_or(|given| given.contains(name))
-    }
-
-    /// Overrules an exact reading of the files where the client has shown that something else decides.
-    fn correct(&self, name: &str, client: &mut Client) {
-        let seen = self.seen;
-        let Some(value) = seen.settings.get(name).filter(|it| client.effective(name) != Some(it)) else {
-            return;
-        };
-        let origin = client.config.get(name).map(|it| &it.origin);
-        let is_less_safe = risk(name, value) > client.effective(name).and_then(|own| risk(name, own));
-
-        let overrules = if seen.log.is_some() {
-            is_less_safe || !matches!(origin, Some(Origin::Set(_)))
-        } else if seen.also_in_tests.contains(name) || seen.owner == Owner::Unknown {
-            false
-        } else if seen.from_spring_boot && client.spelling == Spelling::SpringBoot && self.is_given(name) {
-            // Something has changed Spring Boot's map, such as a starter of the company's.
-            is_less_safe || name != AUTO_COMMIT
-        } else {
-            is_less_safe && matches!(origin, None | Some(Origin::Default(_)))
-        };
-        if overrules {
-            client.config.insert(name.to_owned(), self.as_seen(name, value));
-            client.is_partial = true;
-        }
-    }
-
-    /// Gives a setting of a client that code builds its value in production, or says why that is unknown.
-    fn settle(&self, name: &str, suggested: Option<&Client>, client: &mut Client) -> Result<(), String> {
-        let seen = self.seen;
-        let is_of_boot = client.spelling == Spelling::SpringBoot && !self.is_given(name);
-        let is_of_files = client
-            .config
-            .get(name)
-            .is_some_and(|it| matches!(it.origin, Origin::Set(_) | Origin::Unknown(_)));
-        let in_code =
-            suggested.iter().flat_map(|it| &it.stated).filter(|(own, _)| own == name).map(|(_, it)| it);
-        let (variables, mut stated): (Vec<&InForce>, Vec<&InForce>) =
-            in_code.partition(|it| matches!(it.origin, Origin::Unknown(_)));
-        let is_on_stack = |it: &&InForce| matches!(&it.origin, Origin::Set(own) if self.built_at.iter().any(|place| place.file == own.place.file));
-        if stated.iter().any(is_on_stack) {
-            stated.retain(is_on_stack);
-        }
-
-        if let Some(variable) = variables.first().filter(|_| seen.log.is_none() && stated.is_empty()) {
-            client.config.insert(name.to_owned(), InForce::clone(variable));
-            return Ok(());
-        }
-        if is_of_boot && (is_of_files || !seen.settings.contains_key(name)) && stated.is_empty() {
-            return Ok(());
-        }
-        let knows_defaults = seen.given.is_some() && (seen.library.is_librdkafka() || is_of_boot);
-        let default = client.effective(name).filter(|_| knows_defaults).map(str::to_owned);
-        let Some(value) = seen.settings.get(name).cloned().or(default) else {
-            // Only librdkafka's offsets depend on a setting that no request shows. The other libraries leave that to the code.
-            let is_needed = match name {
-                STORE => {
-                    client.library == Library::Librdkafka
-                        && seen.settings.get(AUTO_COMMIT).is_none_or(|it| it == "true")
-                }
-                _ => name != AUTO_COMMIT && client.is_judged(),
-            };
-            let hint =
-                if client.library == Library::Librdkafka { " (a log with debug=conf does)" } else { "" };
-            return if is_needed {
-                Err(seen.log.as_ref().map_or(format!("its requests did not show that{hint}"), |log| {
-                    format!("the dump at {log} is incomplete")
-                }))
-            } else {
-                Ok(())
-            };
-        };
-
-        let in_force = self.in_production(name, &value, stated)?;
-        if seen.settings.contains_key(name) || !matches!(in_force.origin, Origin::Seen { .. }) {
-            client.config.insert(name.to_owned(), in_force);
-        }
-        Ok(())
-    }
-
-    /// Weighs the `value` that was seen against those that the client's own code has `stated`, and against all other lines.
-    fn in_production(&self, name: &str, value: &str, mut stated: Vec<&InForce>) -> Result<InForce, String> {
-        let seen = self.seen;
-        let is_given = self.is_given(name);
-        let same = stated.iter().find(|it| is_given && it.value == value).copied();
-
-        let lines = self.evidence.stated.iter().filter(|it| it.name == name);
-        let (of_tests, lines): (Vec<&Stated>, Vec<&Stated>) = lines.partition(|it| it.is_for_tests);
-        let (same_lines, others): (Vec<&Stated>, Vec<&Stated>) =
-            lines.into_iter().partition(|it| it.value == Some(value));
-        let is_of_tests = is_given
-            && (seen.also_in_tests.contains(name) || of_tests.iter().any(|it| it.value == Some(value)));
-        let is_risky = risk(name, value).is_some();
-
-        // A value that another client has is not this one's.
-        let is_explained = |other: &str| {
-            self.evidence.observed.iter().any(|it| it.settings.get(name).is_some_and(|own| own == other))
-        };
-        stated.retain(|it| it.value != value && !is_explained(&it.value));
-        let worst = stated.into_iter().max_by_key(|it| risk(name, &it.value));
-        if let Some(worst @ InForce { origin: Origin::Set(own), .. }) = worst {
-            let is_worse = risk(name, &worst.value) > risk(name, value);
-            // A literal may be overwritten or ignored, or lie on a branch that only production takes.
-            let is_literal = is_code(Path::new(&own.place.file))
-                && folded(&own.key).contains(&folded(name))
-                && !own.key.contains(' ');
-            if (is_of_tests && same.is_none()) || (is_worse && !is_literal) {
-                return Ok(worst.clone());
-            }
-            let is_overwritten =
-                same.is_some() || seen.log.is_some() || (is_risky && is_given && !same_lines.is_empty());
-            if is_worse || !is_overwritten {
-                return Err(format!("it ran with {value}, but {} has {}", own.place, worst.value));
-            }
-        }
-        if let Some(same) = same {
-            return Ok(same.clone());
-        }
-
-        let contrary = others.iter().find(|it| it.value.is_some_and(|own| !is_explained(own)));
-        match (&same_lines[..], contrary) {
-            _ if seen.log.is_some() => Ok(self.as_seen(name, value)),
-            _ if seen.owner == Owner::Unknown && is_risky => {
-                Err(format!("the one with {value} may be a test's own"))
-            }
-            ([], _) if is_of_tests => {
-                Err(format!("only the tests have {value}, and no line of production sets it"))
-            }
-            ([], Some(line)) if is_risky && seen.called_by_test => Err(format!(
-                "a test ran it with {value}, but production may give it the value of {}",
-                line.place
-            )),
-            ([only], _) if seen.given.is_some() && is_given => {
-                let setting =
-                    Setting { key: only.key.clone(), value: value.to_owned(), place: only.place.clone() };
-                Ok(InForce { value: value.to_owned(), origin: Origin::Set(setting) })
-            }
-            _ => Ok(self.as_seen(name, value)),
-        }
     }
 }

@@ -4,14 +4,16 @@
 //! project: the code that built a client, and whether that is the application's or a test's
 //! logs: the clients that dumped their settings in production
 //!    -> Observed
-//!    -> merge: in place of what the files and the code only suggest
+//!    -> merge, weigh, digest: in place of what the files and the code only suggest
 //! ```
 //!
 //! Architecture invariant: only the settings in [`SETTINGS`] are ever reported or stored, so no secret is.
 
+mod digest;
 pub(super) mod logs;
 mod merge;
 mod project;
+mod weigh;
 
 use std::path::Path;
 
