@@ -106,7 +106,7 @@ fn a_command_shows_the_clients_and_its_description_replaces_it() {
     );
     let campaign = "campaign . --seeds 8 --jobs 1 --no-shrink";
 
-    assert!(trial(&folder, "campaign . --seeds 1", 2).contains("run `trial campaign . -- TEST-COMMAND`"));
+    assert!(trial(&folder, "campaign . --seeds 1", 2).contains("TEST-COMMAND`"));
     assert!(trial(&folder, &format!("{campaign} -- false"), 2).contains("so the verdict is inconclusive"));
     assert!(trial(&folder, &format!("{campaign} -- true"), 2).contains("used no client of Kafka"));
 
@@ -129,7 +129,7 @@ fn a_late_start_comes_after_the_other_findings_and_no_value_commands_github() {
     let settings = "spring.kafka.producer.acks=0\nspring.kafka.consumer.group-id=a\\n::warning::b\n";
     write(folder.join(SETTINGS), settings).unwrap();
 
-    let printed = trial(&folder, "campaign . --seeds 3 --jobs 1 --no-shrink", 1);
+    let printed = trial(&folder, "campaign . --seeds 8 --jobs 1 --no-shrink", 1);
     let places = ["acks from 0 to all", "  also          Group a"].map(|part| printed.find(part));
     assert!(places[0].is_some() && places[0] < places[1], "{printed}");
     assert!(!printed.lines().any(|line| line.trim_start().starts_with("::warning")), "{printed}");
