@@ -157,7 +157,7 @@ final class ContainerBroker {
 
     private static String imageOf(GenericContainer<?> container) throws Exception {
         Object name = new Members(RemoteDockerImage.class.getName(), container.getImage()).call("getImageName");
-        return ((DockerImageName) name).asCanonicalNameString();
+        return ((DockerImageName) name).toString();
     }
 
     private static boolean isKafkaBeside(Object other, GenericContainer<?> client) {
