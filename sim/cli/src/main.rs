@@ -12,7 +12,6 @@
 // Shared by several commands.
 mod huge_pages;
 mod import_notes;
-mod importer;
 mod keeper;
 mod observe;
 mod open_files;
@@ -20,6 +19,8 @@ mod project;
 mod real;
 mod remote;
 mod served;
+
+mod importer;
 
 // The parts of the core's commands that stand beside it.
 mod bench;
