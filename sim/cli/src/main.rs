@@ -18,9 +18,9 @@ mod open_files;
 mod project;
 mod real;
 mod remote;
-mod served;
 
 mod importer;
+mod served;
 
 // The parts of the core's commands that stand beside it.
 mod bench;

@@ -87,7 +87,7 @@ impl Library {
     }
 
     /// Returns true if it takes its settings as a map with Kafka's names.
-    pub(super) fn has_map(self) -> bool {
+    pub(crate) fn has_map(self) -> bool {
         self.is_librdkafka() || matches!(self, Library::Java | Library::Java4)
     }
 

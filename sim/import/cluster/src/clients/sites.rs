@@ -76,6 +76,8 @@ const DATA_ENDS: &str =
 /// The parts of the keys whose value a literal dictionary may compute, as [`folded`] gives them.
 const HARMLESS: &str = "bootstrap brokerlist sasl ssl security clientid clientrack groupid groupinstance transactionalid serializer \
     compression cb logger debug";
+/// The calls that use a producer of librdkafka, and a consumer.
+const CALLS: [&str; 2] = ["produce Produce ProduceAsync", "subscribe Subscribe SubscribeTopics"];
 /// The parts of the names that show writing, and reading.
 const TRAFFIC: [&str; 2] =
     ["roduce ublish .send .Send KafkaClient .emit", "onsume ubscribe Listener .poll .Poll Pattern"];
@@ -207,7 +209,7 @@ pub(super) fn signs(module: &Module, all: &[&Source], has_clients: bool) -> Vec<
 
     let mut signs = Vec::new();
     for source in &module.sources {
-        let mut kinds = Vec::from_iter(
+        let kinds = Vec::from_iter(
             [Producer, Consumer]
                 .into_iter()
                 .zip(TRAFFIC)
@@ -215,15 +217,21 @@ pub(super) fn signs(module: &Module, all: &[&Source], has_clients: bool) -> Vec<
                 .map(|(kind, _)| kind),
         );
         let other = source.token_with(OTHER_LIBRARIES).filter(|it| !is_counted(&it.text));
-        let token = other.or_else(|| foreign_import(source, all)).or_else(|| {
-            // Any other file that speaks of Kafka counts only if no code builds the client that it seems to use.
-            let depends = module.build.is_empty() || module.build.to_lowercase().contains("kafka");
-            let is_name = |it: &&Token| !it.text.contains(' ') && it.text.to_lowercase().contains("kafka");
-            let is_open = !source.is_in(JVM) && depends && !has_clients && !kinds.is_empty();
-            source.tokens.iter().find(is_name).filter(|_| is_open)
-        });
+        let mut unbuilt =
+            [Producer, Consumer].into_iter().zip(CALLS).filter(|(kind, _)| !built.contains(kind));
+        let borrowed = unbuilt
+            .find_map(|(_, names)| source.calls(names).next())
+            .filter(|_| source.mention(LIBRDKAFKA).is_some());
+        let token =
+            other.or(borrowed.map(|it| it.word)).or_else(|| foreign_import(source, all)).or_else(|| {
+                // Any other file that speaks of Kafka counts only in a module without clients.
+                let depends = module.build.is_empty() || module.build.to_lowercase().contains("kafka");
+                let is_name =
+                    |it: &&Token| !it.text.contains(' ') && it.text.to_lowercase().contains("kafka");
+                let is_open = !source.is_in(JVM) && depends && !has_clients && !kinds.is_empty();
+                source.tokens.iter().find(is_name).filter(|_| is_open)
+            });
         if let Some(token) = token {
-            kinds.dedup();
             signs.push(Sign { place: source.place(token), word: token.text.clone(), kinds });
         }
     }

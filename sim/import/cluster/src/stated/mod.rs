@@ -93,7 +93,8 @@ impl StatedCluster {
         let is_excerpt = cluster.is_partial && cluster.nodes.iter().all(|node| node.id.is_none());
         StatedCluster {
             is_config_whole: !is_excerpt && !cluster.has_hidden_defaults,
-            clients: clients.all.iter().map(StatedClient::of).collect(),
+            // The readers know only a few settings of the other libraries, and a lenient search finds more.
+            clients: clients.all.iter().filter(|it| it.library.has_map()).map(StatedClient::of).collect(),
             family,
             ..StatedCluster::of(cluster)
         }

@@ -188,6 +188,10 @@ fn a_link_counts_if_it_leads_out_of_the_repository() {
 fn a_client_that_trial_cannot_read_is_named() {
     for (name, code) in [
         ("a/a.py", "from kafka import KafkaProducer"),
+        (
+            "a/a.py",
+            "from confluent_kafka import Consumer\nConsumer({'group.id': 'g'})\nshared().produce('t')",
+        ),
         ("a/a.js", "require('@confluentinc/kafka-javascript').KafkaJS"),
         ("a/a.ts", "import { Client } from 'brand-new-kafka'\nnew Client().publish('t')"),
         ("a/a.go", "import \"github.com/twmb/franz-go/pkg/kgo\""),
