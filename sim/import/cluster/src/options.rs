@@ -58,7 +58,7 @@ pub struct ImportOptions {
     pub working_folder: Option<PathBuf>,
 }
 
-/// What a campaign asks of a repository.
+/// The question that a campaign asks of a repository.
 #[derive(Clone, Copy, Debug)]
 pub struct Question {
     /// The guarantee, if there is one.

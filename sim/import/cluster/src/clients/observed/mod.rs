@@ -69,7 +69,7 @@ pub struct Observed {
     pub kind: Role,
     /// Its library.
     pub library: Library,
-    /// How sure it is that it is the application's.
+    /// The evidence that it is the application's.
     pub owner: Owner,
     /// The application's lines through which it was built, the innermost first. Paths start at the repository.
     #[serde(skip_serializing_if = "Vec::is_empty")]
