@@ -16,8 +16,8 @@ type Values = SortedMap<String, Vec<String>>;
 /// A number from here on may be a year, a date or a time.
 const DATE_MIN: f64 = 1000.0;
 
-/// The starts of the words in names that say where or how often an input was read, which a fault rightly changes.
-const OF_DELIVERY: &str = "attempt deliver offset partition redeliver retr seq seqno sequence tries try";
+/// The words in names that say where or how often an input was read, which a fault rightly changes.
+const OF_DELIVERY: &str = "attempt deliver offset partition retr seq seqno seqnum sequence tries try";
 /// Those in further names whose value may be constant only until a fault, or until the clock moves on.
 const OF_CIRCUMSTANCES: &str = "age batch cache date day duplicate duration elapsed epoch generation host hour instance lag \
     latency member millis minute month ms node owner pid pod process recover replay restart resume second start thread time \
@@ -48,8 +48,17 @@ pub(crate) struct Contents {
 #[derive(Clone, Debug)]
 struct Compared {
     values: Values,
-    /// True if each output takes the field over from its input.
-    is_taken_over: bool,
+    source: Source,
+}
+
+/// The place that a field's values come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Source {
+    /// The same field of the input.
+    TakenOver,
+    /// Another field of the input, or else a sum that has had only this input.
+    Copied,
+    Computed,
 }
 
 impl Contents {
@@ -66,8 +75,8 @@ impl Contents {
             if values != column(second, &name) {
                 contents.unstable.push(label(&name));
             } else if is_result(&name, &values, inputs) {
-                let is_taken_over = !is_named(&name, OF_DELIVERY) && is_taken_over(&name, &values, inputs);
-                contents.compared.insert(name, Compared { values, is_taken_over });
+                let source = source(&name, &values, inputs);
+                contents.compared.insert(name, Compared { values, source });
             } else {
                 contents.doubtful.push(label(&name));
             }
@@ -90,11 +99,36 @@ impl Contents {
 
     /// Describes the first field of the input that no output of `id` has right. Neither a repeated nor a skipped input explains that.
     pub fn corruption(&self, id: &str, outputs: &[&Entry]) -> Option<String> {
-        self.compared.iter().filter(|(_, field)| field.is_taken_over).find_map(|(name, field)| {
+        self.compared.iter().find_map(|(name, field)| {
             let (expected, found) = (field.values.get(id)?, values(outputs, name));
-            expected.iter().any(|value| !found.contains(value)).then(|| described(id, name, expected, &found))
+            let is_kept = |value: &String| match field.source {
+                Source::TakenOver => found.contains(value),
+                Source::Copied => found.iter().any(|it| it == value || is_multiple(it, value)),
+                Source::Computed => true,
+            };
+            (!expected.iter().all(is_kept)).then(|| described(id, name, expected, &found))
         })
     }
+}
+
+fn source(name: &Field, values: &Values, inputs: &ById<'_>) -> Source {
+    if is_named(name, OF_DELIVERY) {
+        Source::Computed
+    } else if is_taken_over(name, values, inputs) {
+        Source::TakenOver
+    } else if SortedSet::from_iter(values.values().flatten()).len() > 1 && is_copied(values, inputs) {
+        // A constant may equal a field of the input by chance.
+        Source::Copied
+    } else {
+        Source::Computed
+    }
+}
+
+/// Returns true if `sum` is the number `once`, added up two or more times.
+fn is_multiple(sum: &str, once: &str) -> bool {
+    let [Ok(sum), Ok(once)] = [sum, once].map(|it| it.trim_matches('"').parse::<f64>()) else { return false };
+    let times = sum / once;
+    times > 1.5 && (times - times.round()).abs() < 1e-6
 }
 
 fn described(id: &str, name: &Field, expected: &[String], found: &[String]) -> String {
@@ -125,17 +159,21 @@ fn is_result(name: &Field, values: &Values, inputs: &ById<'_>) -> bool {
         Field::Header(_) | Field::Named(_) | Field::Whole | Field::Key => varies || is_settled(),
         Field::Column(_) => {
             is_copied(values, inputs)
-                || if varies { !is_numbering(values) } else { distinct.iter().all(is_count) }
+                || if varies { !is_numbering(values) } else { distinct.iter().all(is_timeless) }
         }
     }
 }
 
-/// Returns true if a word of a field's name begins with one of `starts`. A short one must be the whole word, since an `agent` is no age.
-fn is_named(name: &Field, starts: &str) -> bool {
+/// Returns true if a field's name has one of `words`. The shorter a word is, the more of the name's word it must be, since
+/// `kafkaoffset` is an offset, but `validated` is no date, and an `agent` no age.
+fn is_named(name: &Field, words: &str) -> bool {
     let (Field::Named(label) | Field::Header(label)) = name else { return false };
-    let fits =
-        |word: &str, start: &str| if start.len() > 3 { word.starts_with(start) } else { word == start };
-    name_parts(label).iter().any(|word| starts.split_whitespace().any(|start| fits(word, start)))
+    let fits = |own: &str, word: &str| match word.len() {
+        ..=3 => own == word,
+        4..=5 => own.starts_with(word),
+        _ => own.contains(word),
+    };
+    name_parts(label).iter().any(|own| words.split_whitespace().any(|word| fits(own, word)))
 }
 
 /// Returns true if each value is that of the same field of its input.
@@ -151,7 +189,9 @@ fn is_copied(values: &Values, inputs: &ById<'_>) -> bool {
     values.iter().all(|(id, values)| {
         let own = inputs.get(id.as_str()).into_iter().flatten();
         let given = Vec::from_iter(own.flat_map(|input| fields(input).into_values()));
-        values.iter().all(|value| given.iter().any(|field| field.trim_matches('"') == value))
+        values
+            .iter()
+            .all(|value| given.iter().any(|field| field.trim_matches('"') == value.trim_matches('"')))
     })
 }
 

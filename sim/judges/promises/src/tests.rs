@@ -84,6 +84,7 @@ fn a_constant_field_is_compared_unless_it_may_tell_of_the_time_or_the_process() 
         ("on", r#""2027-01-05""#, r#""2027-01-06""#, false),
         ("attempts", "1", "2", false),
         ("isRedelivered", "false", "true", false),
+        ("kafkapartition", "0", "1", false),
         ("took_ms", "0", "9", false),
         ("weekday", r#""Monday""#, r#""Tuesday""#, false),
     ] {
@@ -114,6 +115,27 @@ fn under_at_least_once_some_output_must_have_the_inputs_own_fields() {
         run
     };
     assert_eq!(Expected::learn(Comparison::Values, &tried(0), &tried(0)).unwrap().judge(&tried(1)), []);
+}
+
+#[test]
+fn under_at_least_once_a_copy_in_a_row_must_be_right_or_added_up() {
+    let rows = |text: &str| Delivered {
+        inputs: records("in", "a:1:5 b:2:7"),
+        outputs: text.split('/').filter_map(Entry::of_row).collect(),
+        ..Delivered::default()
+    };
+    let breaks = |calm, later| {
+        let harms =
+            Expected::learn(Comparison::Values, &rows(calm), &rows(calm)).unwrap().judge(&rows(later));
+        harms.iter().any(|harm| harm.breaks(Promise::AtLeastOnce))
+    };
+
+    for wrong in ["1 5/2 0", "1 5/2 8", "1 5/2 15", "1 5/2 null"] {
+        assert!(breaks("1 5/2 7", wrong), "{wrong}");
+    }
+    assert!(!breaks("1 5/2 7", "1 5/2 14"));
+    assert!(!breaks("1 5/2 7", "1 5/2 0/2 7"));
+    assert!(!breaks("1 5/2 12", "1 5/2 19"));
 }
 
 #[test]
@@ -242,6 +264,7 @@ fn the_columns_of_rows_are_compared_unless_they_may_change_by_themselves() {
         ("1 5/2 9", "1 5/2 18", vec![Changed]),
         ("(1, 1)/(2, 1)", "(1, 1)/(2, 2)", vec![Changed]),
         ("1 11/2 12", "1 11/2 24", vec![Changed]),
+        ("1 PAID/2 PAID", "1 PAID/2 FAILED", vec![Changed]),
         ("1 7/2 8", "1 7/2 9", vec![]),
         ("1 2027-01-05/2 2027-01-05", "1 2027-01-05/2 2027-01-06", vec![]),
     ] {
