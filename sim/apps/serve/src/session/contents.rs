@@ -4,6 +4,7 @@ use std::fmt;
 use std::ops::AddAssign;
 
 use bytes::Bytes;
+use serde_json::Value as Json;
 use trial_node::Request;
 use trial_sockets::edge;
 use trial_text::format::counted;
@@ -37,7 +38,7 @@ impl RecordedRequest {
 /// Counts of what clients asked the brokers to store. A retry counts again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Writes {
-    /// The records in Produce requests.
+    /// The records in Produce requests, and in those to a REST proxy.
     pub records: u64,
     /// The requests that commit offsets or a transaction.
     pub commits: u64,
@@ -63,6 +64,29 @@ impl Writes {
         }
         writes
     }
+
+    /// Counts those of one request to a REST proxy.
+    pub(super) fn of_http(request: &HttpRequest) -> Writes {
+        let path = request.target.split('?').next().unwrap_or_default();
+        if request.method.as_str() != "POST" {
+            return Writes::default();
+        }
+        if path.starts_with("/consumers/") && path.ends_with("/offsets") {
+            return Writes { records: 0, commits: 1 };
+        }
+        if !path.starts_with("/topics/") && !path.ends_with("/records") && !path.ends_with("/records:batch") {
+            return Writes::default();
+        }
+
+        let count =
+            |it: Json| it["records"].as_array().or(it["entries"].as_array()).map_or(1, Vec::len) as u64;
+        Writes { records: documents(&request.body).map(count).sum(), commits: 0 }
+    }
+}
+
+/// Reads the JSON documents of a body. A stream of records has several.
+pub(super) fn documents(body: &[u8]) -> impl Iterator<Item = Json> {
+    serde_json::Deserializer::from_slice(body).into_iter().map_while(Result::ok)
 }
 
 impl AddAssign for Writes {

@@ -1,14 +1,17 @@
 //! Follows each write of a session to its answer in a replay. Totals would not do: a recorded retry that is stored twice
 //! would make up for a write that is refused.
 
+use std::collections::VecDeque;
 use std::fmt;
 
+use serde_json::Value as Json;
 use trial_node::{ConnId, Input, Request};
 use trial_sorted::SortedMap;
 use trial_text::format::{count, counted};
+use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::{RequestKind, ResponseKind};
 
-use super::contents::Writes;
+use super::contents::{Writes, documents};
 
 /// The fate of the writes in a replay. A request is known by its number in the session, which every replay shares.
 #[derive(Debug, Default)]
@@ -16,16 +19,40 @@ pub struct Receipts {
     sent: Writes,
     requests: u64,
     /// The requests that got an error, or no answer so far.
-    unaccepted: SortedMap<u64, Writes>,
+    unaccepted: SortedMap<u64, Unaccepted>,
     connections: SortedMap<ConnId, Connection>,
+}
+
+#[derive(Debug)]
+struct Unaccepted {
+    writes: Writes,
+    /// True for each partition or record that the answer accepts. It is empty without an answer.
+    parts: Vec<bool>,
+}
+
+impl Unaccepted {
+    fn unanswered(writes: Writes) -> Unaccepted {
+        Unaccepted { writes, parts: Vec::new() }
+    }
+
+    /// Returns true if it has every part accepted that `other` has.
+    fn is_no_worse_than(&self, other: &Unaccepted) -> bool {
+        other
+            .parts
+            .iter()
+            .enumerate()
+            .all(|(at, was_accepted)| !was_accepted || self.parts.get(at) == Some(&true))
+    }
 }
 
 #[derive(Debug, Default)]
 struct Connection {
     /// The number of each write that awaits its answer, by correlation id.
     awaited: SortedMap<i32, u64>,
+    /// The numbers of the HTTP requests that await their answers, which come in order.
+    awaited_http: VecDeque<u64>,
     /// The latest write with `acks=0`. A broker has no answer in which to refuse it, so it closes the connection.
-    unanswered: Option<(u64, Writes)>,
+    unanswered: Option<(u64, Unaccepted)>,
     is_closed: bool,
 }
 
@@ -45,11 +72,25 @@ impl Receipts {
             if !has_no_answer {
                 connection.awaited.insert(request.correlation_id, self.requests);
             } else if !connection.is_closed {
-                connection.unanswered = Some((self.requests, writes));
+                connection.unanswered = Some((self.requests, Unaccepted::unanswered(writes)));
                 return;
             }
         }
-        self.unaccepted.insert(self.requests, writes);
+        self.unaccepted.insert(self.requests, Unaccepted::unanswered(writes));
+    }
+
+    /// Notes a request to a service.
+    pub(super) fn send_http(&mut self, conn: Option<ConnId>, request: &HttpRequest) {
+        self.requests += 1;
+        if let Some(conn) = conn {
+            self.connections.entry(conn).or_default().awaited_http.push_back(self.requests);
+        }
+
+        let writes = Writes::of_http(request);
+        if writes != Writes::default() {
+            self.sent += writes;
+            self.unaccepted.insert(self.requests, Unaccepted::unanswered(writes));
+        }
     }
 
     /// Notes what has reached a client.
@@ -57,10 +98,16 @@ impl Receipts {
         match input {
             Input::Response { conn, response } => {
                 let Some(connection) = self.connections.get_mut(conn) else { return };
-                if let Some(number) = connection.awaited.remove(&response.correlation_id)
-                    && is_accepted(&response.body)
+                if let Some(number) = connection.awaited.remove(&response.correlation_id) {
+                    self.settle(number, accepted_parts(&response.body));
+                }
+            }
+            Input::HttpResponse { conn, response } => {
+                let Some(connection) = self.connections.get_mut(conn) else { return };
+                if let Some(number) = connection.awaited_http.pop_front()
+                    && self.unaccepted.contains_key(&number)
                 {
-                    self.unaccepted.remove(&number);
+                    self.settle(number, accepted_http_parts(response));
                 }
             }
             Input::Closed { conn, .. } => {
@@ -72,33 +119,62 @@ impl Receipts {
         }
     }
 
+    fn settle(&mut self, number: u64, parts: Vec<bool>) {
+        if !parts.contains(&false) {
+            self.unaccepted.remove(&number);
+        } else if let Some(request) = self.unaccepted.get_mut(&number) {
+            request.parts = parts;
+        }
+    }
+
     /// Counts the writes that were not accepted, but for those that `excused` did not accept either. Returns `None` if
     /// there are none.
     pub fn refusals(&self, excused: &Receipts) -> Option<Refusals> {
         let mut refused = Writes::default();
-        for (number, writes) in self.unaccepted.iter() {
-            if !excused.unaccepted.contains_key(number) {
-                refused += *writes;
+        for (number, request) in self.unaccepted.iter() {
+            if !excused.unaccepted.get(number).is_some_and(|before| request.is_no_worse_than(before)) {
+                refused += request.writes;
             }
         }
         (refused != Writes::default()).then_some(Refusals { sent: self.sent, refused })
     }
 }
 
-fn is_accepted(response: &ResponseKind) -> bool {
-    match response {
+fn accepted_parts(response: &ResponseKind) -> Vec<bool> {
+    let codes = match response {
         ResponseKind::Produce(produce) => {
-            produce.responses.iter().flat_map(|it| &it.partition_responses).all(|it| it.error_code == 0)
+            produce.responses.iter().flat_map(|it| &it.partition_responses).map(|it| it.error_code).collect()
         }
         ResponseKind::OffsetCommit(commit) => {
-            commit.topics.iter().flat_map(|it| &it.partitions).all(|it| it.error_code == 0)
+            commit.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
         }
         ResponseKind::TxnOffsetCommit(commit) => {
-            commit.topics.iter().flat_map(|it| &it.partitions).all(|it| it.error_code == 0)
+            commit.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
         }
-        ResponseKind::EndTxn(end) => end.error_code == 0,
-        _ => false,
+        ResponseKind::EndTxn(end) => vec![end.error_code],
+        _ => return vec![false],
+    };
+    codes.into_iter().map(|code| code == 0).collect()
+}
+
+/// A REST proxy reports the errors of single records in an answer whose status is a success.
+fn accepted_http_parts(response: &HttpResponse) -> Vec<bool> {
+    if !response.status.is_success() {
+        return vec![false];
     }
+
+    let is_accepted = |report: &Json| report["error_code"].as_i64().is_none_or(|code| code == 200);
+    let mut parts = Vec::new();
+    for document in documents(&response.body) {
+        let lists =
+            ["offsets", "successes", "failures"].into_iter().filter_map(|name| document[name].as_array());
+        let count_before = parts.len();
+        parts.extend(lists.flatten().map(is_accepted));
+        if parts.len() == count_before {
+            parts.push(is_accepted(&document));
+        }
+    }
+    parts
 }
 
 /// The writes of a session that a replay's brokers did not accept.
@@ -129,7 +205,7 @@ mod tests {
     use trial_node::{CloseReason, Response};
     use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
     use trial_wire::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-    use trial_wire::messages::{ProduceRequest, ProduceResponse};
+    use trial_wire::messages::{EndTxnRequest, EndTxnResponse, ProduceRequest, ProduceResponse};
     use trial_wire::{BatchBuilder, Compression};
 
     use super::*;
@@ -176,6 +252,47 @@ mod tests {
         assert_eq!(refused(&answered([0, 0, 10]), &recorded), 1);
         assert_eq!(refused(&answered([6, 0, 0]), &recorded), 0);
         assert_eq!(refused(&answered([0, 0, 0]), &recorded), 0);
+    }
+
+    #[test]
+    fn each_record_of_a_rest_proxy_is_followed_on_its_own() {
+        let answered = |status: u16, codes: [&str; 2]| {
+            let mut receipts = Receipts::default();
+            let offsets = codes.map(|code| format!(r#"{{"error_code": {code}}}"#)).join(",");
+            for (target, status, body) in [
+                ("/subjects/a", 404, String::new()),
+                ("/topics/a", status, format!(r#"{{"offsets": [{offsets}]}}"#)),
+            ] {
+                let request = HttpRequest::new("POST".parse().unwrap(), target, r#"{"records": [{}, {}]}"#);
+                receipts.send_http(Some(CONN), &request);
+                let response = Box::new(HttpResponse::new(status.try_into().unwrap(), body));
+                receipts.receive(&Input::HttpResponse { conn: CONN, response });
+            }
+            receipts
+        };
+        let recorded = answered(200, ["50003", "null"]);
+
+        assert_eq!(refused(&answered(200, ["null", "null"]), &Receipts::default()), 0);
+        assert_eq!(refused(&answered(200, ["50003", "null"]), &recorded), 0);
+        assert_eq!(refused(&answered(200, ["50003", "50003"]), &recorded), 2);
+        assert_eq!(refused(&answered(500, ["null", "null"]), &recorded), 2);
+    }
+
+    #[test]
+    fn a_transaction_that_cannot_commit_is_a_refusal() {
+        for (error_code, commits) in [(0, None), (48, Some(1))] {
+            let mut receipts = Receipts::default();
+            let body = Box::new(RequestKind::EndTxn(EndTxnRequest { committed: true, ..Default::default() }));
+            receipts.send(
+                Some(CONN),
+                &Request { correlation_id: 0, api_version: 4, client_id: "a".into(), body },
+            );
+
+            let body = Box::new(ResponseKind::EndTxn(EndTxnResponse { error_code, ..Default::default() }));
+            let response = Response { correlation_id: 0, api_version: 4, body };
+            receipts.receive(&Input::Response { conn: CONN, response });
+            assert_eq!(receipts.refusals(&Receipts::default()).map(|it| it.refused.commits), commits);
+        }
     }
 
     #[test]

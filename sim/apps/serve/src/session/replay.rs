@@ -244,6 +244,7 @@ impl RecordedClients<'_> {
         let refused = |error: &dyn Display| format!("a recorded request was rejected: {error}");
         match RecordedRequest::decode(&frame).map_err(|error| refused(&error))? {
             RecordedRequest::Http(request) => {
+                self.receipts.send_http(self.id_of(recorded).ok(), &request);
                 cluster.http_request(self.id_of(recorded)?, *request).map_err(|error| refused(&error))
             }
             RecordedRequest::Kafka(request) => {
