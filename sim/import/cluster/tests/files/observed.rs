@@ -253,6 +253,25 @@ fn requests_alone_do_not_tell_an_application_from_its_tests() {
 }
 
 #[test]
+fn requests_alone_do_not_vouch_for_a_value_that_the_code_works_out() {
+    for (acks, expected) in
+        [("acksOf(stage)", "cannot follow the value that shop.go:3"), ("sarama.WaitForAll", PASSES)]
+    {
+        let code = format!(
+            "import \"github.com/IBM/sarama\"\nfunc main() {{\nc.Producer.RequiredAcks = {acks}\nsarama.NewSyncProducer(b, c)\n}}"
+        );
+        let repository = Repository::with(&[("shop.go", &code)]);
+        let topics = ["orders".to_owned()].into_iter().collect();
+        let mut client = Observed { kind: Role::Producer, topics, ..Observed::default() };
+        client.set("acks", "all");
+        client.set("enable.idempotence", "false");
+
+        let project = Project::read(repository.0.path()).complete(vec![client]);
+        assert_has(&repository.import(Some(project), &[]), &[expected]);
+    }
+}
+
+#[test]
 fn a_log_from_production_overrules_the_files() {
     let dump = "2027-01-01 10:00:00 INFO ProducerConfig values: \n\tacks = 1\n\tenable.idempotence = false\n\
                 \tsasl.jaas.config = hunter2\n\tvalue.serializer = class A\n\nINFO acks = 0\n";

@@ -115,10 +115,10 @@ impl Pairing<'_> {
         Ok(())
     }
 
-    /// Finds a line that names a setting which this client was given, if none of the `same_lines` can be the source of its value.
+    /// Finds a line that names a setting which this client may have been given, if none of the `same_lines` can be the source of its value.
     /// Without such a line, a framework gave it.
     fn unfollowed_line(&self, name: &str, same_lines: &[&Stated]) -> Option<Place> {
-        if self.seen.given.is_none() || !self.is_given(name) {
+        if !self.is_given(name) {
             return None;
         }
 
