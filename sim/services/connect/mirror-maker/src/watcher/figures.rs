@@ -77,8 +77,8 @@ impl FlowWatch {
         let lists: [(SortedSet<String>, &str, &str, ReservationKind); 4] = [
             (
                 topics(|it| it.is_compacted),
-                "was not judged for gaps in",
-                "compaction may have removed records",
+                "was judged only for the latest value of each key in",
+                "compaction may have removed the other records",
                 ReservationKind::StatedLimit,
             ),
             (

@@ -191,6 +191,8 @@ fn seen(record: &LogRecordView<'_>, flow: &Flow) -> Seen {
     Seen {
         offset: record.offset,
         content: [record.key, record.value].into_iter().fold(identity, hash),
+        key: hash(0, record.key),
+        is_tombstone: record.value.is_none(),
         is_transactional: record.transactional,
     }
 }

@@ -11,6 +11,9 @@ pub(super) struct Seen {
     pub offset: Offset,
     /// A hash of all that a copy keeps.
     pub content: u64,
+    /// A hash of its key.
+    pub key: u64,
+    pub is_tombstone: bool,
     pub is_transactional: bool,
 }
 
@@ -21,6 +24,8 @@ pub(super) struct Original {
     /// The time at which consumers could first read it.
     pub at: Time,
     content: u64,
+    key: u64,
+    is_tombstone: bool,
     pub fate: Fate,
     /// The offsets of its first and last copy.
     pub copies: Option<(Offset, Offset)>,
@@ -89,12 +94,13 @@ impl Ledger {
         Ledger { reads_committed, ..Ledger::default() }
     }
 
-    pub fn source_record(&mut self, at: Time, Seen { offset, content, is_transactional }: Seen) {
+    pub fn source_record(&mut self, at: Time, seen: Seen) {
+        let Seen { offset, content, key, is_tombstone, is_transactional } = seen;
         if is_transactional {
             self.open_on_source.insert(offset, self.originals.len());
         }
         let fate = if is_transactional { Fate::InTransaction } else { Fate::Committed };
-        self.originals.push(Original { offset, at, content, fate, copies: None });
+        self.originals.push(Original { offset, at, content, key, is_tombstone, fate, copies: None });
     }
 
     pub fn source_decided(&mut self, offset: Offset, is_commit: bool) {
@@ -237,12 +243,28 @@ impl Ledger {
     /// still hold those that the source has deleted.
     pub fn missing(&self, is_done: bool) -> impl Iterator<Item = usize> {
         let passed = if is_done { self.frontier.max(self.deleted) } else { self.frontier };
-        let is_judged = !self.is_compacted && !self.is_source_truncated;
-        let lacks_copy = |index: &usize| {
+        let latest = self.is_compacted.then(|| self.latest_by_key());
+        let lacks_copy = move |index: &usize| {
             let original = &self.originals[*index];
-            original.fate == Fate::Committed && original.copies.is_none()
+            let is_kept = |latest: &SortedMap<u64, usize>| {
+                !original.is_tombstone && latest.get(&original.key) == Some(index)
+            };
+            original.fate == Fate::Committed
+                && original.copies.is_none()
+                && latest.as_ref().is_none_or(is_kept)
         };
-        (0..if is_judged { passed } else { 0 }).filter(lacks_copy)
+        (0..if self.is_source_truncated { 0 } else { passed }).filter(lacks_copy)
+    }
+
+    /// Finds the index of each key's latest committed original. Compaction removes that only if it is a tombstone.
+    fn latest_by_key(&self) -> SortedMap<u64, usize> {
+        let mut latest = SortedMap::new();
+        for (index, original) in self.originals.iter().enumerate() {
+            if original.fate == Fate::Committed {
+                latest.insert(original.key, index);
+            }
+        }
+        latest
     }
 
     /// Lists the offsets of the originals that the mirror has gone past without a copy, for whatever reason.

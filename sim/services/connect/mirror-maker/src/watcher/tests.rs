@@ -7,8 +7,10 @@ use super::ledger::{Ledger, Seen};
 use super::verdict::first_skipping;
 use crate::Checkpoint;
 
-fn seen(offset: usize, content: char, is_transactional: bool) -> Seen {
-    Seen { offset: Offset(offset as i64), content: content as u64, is_transactional }
+/// A capital letter is the tombstone of the small one.
+fn seen(offset: usize, letter: char, is_transactional: bool) -> Seen {
+    let (key, is_tombstone) = (letter.to_ascii_lowercase() as u64, letter.is_ascii_uppercase());
+    Seen { offset: Offset(offset as i64), content: letter as u64, key, is_tombstone, is_transactional }
 }
 
 /// Builds the ledger of two logs with a letter for each record.
@@ -70,6 +72,19 @@ fn a_deleted_record_is_missing_once_the_mirror_is_done_unless_it_went_before_the
     ledger.source_starts_at(Time(2), Offset(3), false);
     assert_eq!(ledger.missing(false).count(), 0);
     assert_eq!((Vec::from_iter(ledger.missing(true)), ledger.waiting().count()), (vec![1, 2], 1));
+}
+
+#[test]
+fn compaction_excuses_all_but_the_latest_value_of_a_key() {
+    let missing = |source, target| {
+        let mut ledger = ledger(source, target);
+        ledger.is_compacted = true;
+        Vec::from_iter(ledger.missing(false))
+    };
+
+    assert_eq!(missing("abaz", "az"), [1]);
+    assert_eq!(missing("abBz", "az"), [0; 0]);
+    assert_eq!(missing("aAaz", "z"), [2]);
 }
 
 #[test]
