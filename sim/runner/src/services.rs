@@ -184,6 +184,12 @@ impl RunView for ServiceView<'_> {
         self.cluster.lost_at().is_some()
     }
 
+    fn is_failed_over(&self, topic: &str) -> bool {
+        let name = self.cluster.watch.scenario.cluster.name.as_deref().unwrap_or_default();
+        let mut services = self.cluster.run.scenario.each_cluster().flat_map(|it| &it.services);
+        services.any(|it| it.deployment.fails_over(name, topic))
+    }
+
     fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool {
         self.cluster.watch.checkers.may_be_removed(partition, offset)
     }

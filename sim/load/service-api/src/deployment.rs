@@ -26,6 +26,11 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
         vec![self.inventory().hosts.into_iter().map(|host| host.name).collect()]
     }
 
+    /// Returns true if it moves the clients of this topic away from the named cluster, and counts what that loses.
+    fn fails_over(&self, _cluster: &str, _topic: &str) -> bool {
+        false
+    }
+
     /// Returns all mistakes in the entries and in the expectations about them.
     fn check(&self, _scenario: &dyn ScenarioView) -> Vec<Problem> {
         Vec::new()

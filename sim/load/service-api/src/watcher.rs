@@ -143,6 +143,8 @@ pub trait RunView {
     fn is_lost(&self) -> bool;
     /// Returns true if those faults have stopped them. A cluster that is only cut off goes on serving its clients.
     fn is_stopped(&self) -> bool;
+    /// Returns true if a failover counts the records of this topic that the cluster takes with it.
+    fn is_failed_over(&self, topic: &str) -> bool;
     /// Returns true if retention, compaction or a request may have removed the record.
     fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool;
 

@@ -33,7 +33,7 @@ pub(super) struct Team<'a> {
 
 impl ClusterView<'_> {
     pub(super) fn stages(&self, record: &RunRecord) -> Vec<PlacedStage> {
-        // A failover accounts for a cluster that was lost.
+        // A failover or a mirror accounts for a cluster that was lost.
         let is_lost = self.lost_at().is_some();
         let teams = self.teams().into_iter().filter(|_| !is_lost);
         let mut stages = Vec::from_iter(teams.filter_map(|team| self.stage_of(&team, record)));

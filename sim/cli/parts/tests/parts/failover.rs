@@ -269,3 +269,14 @@ fn a_step_that_cannot_work_gets_one_message() {
         assert!(error.what.contains(message) && error.more.is_empty(), "{error}");
     }
 }
+
+#[test]
+fn a_client_that_dies_with_its_region_is_not_judged() {
+    let reader = "[[workload]]\ncluster = 'A'\nkind = 'consume'\ntopic = 'orders'\n";
+    let record = run(&format!("{REGION_LOST}\n{reader}"), &[]).record;
+    assert!(
+        record.obstacles().any(|it| it.what.contains("a failover moves only")),
+        "{:?}",
+        record.reservations
+    );
+}

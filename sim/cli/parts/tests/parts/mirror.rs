@@ -189,11 +189,27 @@ fn two_regions_feed_one_topic_of_an_aggregate() {
 }
 
 #[test]
-fn a_lost_source_leaves_records_that_were_not_reached() {
+fn the_records_that_a_lost_source_takes_with_it_are_lost() {
     let faults = "[[fault]]\nat = '8s'\npartition = { between = ['a-broker-1', 'b-mirror-a-0'] }\n\
                   [[fault]]\nat = '10s'\npower_off = { cluster = 'A' }";
-    let total = green(&file("AB", &[&mirror('A', 'B', ""), faults]), &[])[0].total;
+    let text = file("AB", &[&mirror('A', 'B', ""), faults]);
+
+    let total = green(&text, &["expect.lost_max=42"])[0].total;
     assert!((38..=42).contains(&total.waiting) && total.missing == 0, "{total:?}");
+    assert_eq!(run(&text, &[]).verdict, Verdict::Fail);
+    assert_eq!(run(&format!("promise = 'at-least-once'\n{text}"), &[]).verdict, Verdict::Fail);
+}
+
+#[test]
+fn bounds_on_a_mirror_without_records_are_not_judged() {
+    let idle = "[[topic]]\nname = 'idle'\npartitions = 1\nreplication_factor = 1";
+    let bound = "[[expect.mirrors]]\nduplicated_max = 0";
+    let record = run(&file("AB", &[idle, &mirror('A', 'B', "config.topics = 'idle'"), bound]), &[]);
+    assert!(
+        record.obstacles().any(|it| it.what.contains("had no record to copy")),
+        "{:?}",
+        record.reservations
+    );
 }
 
 #[test]

@@ -157,6 +157,14 @@ impl Deployment for FailoverDeployment {
         Inventory { workloads: self.placed_workloads(), ..Inventory::default() }
     }
 
+    fn fails_over(&self, cluster: &str, topic: &str) -> bool {
+        let from = self.plan.topology.find(cluster);
+        self.plan
+            .steps
+            .iter()
+            .any(|step| Some(step.from) == from && step.moves() && step.topics().contains(topic))
+    }
+
     /// Only an unplanned step is rehearsed.
     fn rehearsal_spread(&self) -> Option<Span> {
         let steps = &self.plan.steps;

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Effect, Property, Span, Time};
-use trial_run_record::ReservationKind::{AfterDamage, StatedLimit};
+use trial_run_record::ReservationKind::{AfterDamage, NotJudged, StatedLimit};
 use trial_run_record::promise::{HarmKind, Stage};
 use trial_run_record::{
     Account, ClientPeriod, Expectation, Mishandled, Placement, ServiceRecord, Subject, SuspectSetting,
@@ -288,9 +288,11 @@ impl Watcher for FailoverWatcher {
         let steps = self.deployment.plan.steps.iter().filter(|step| !step.left_behind.is_empty());
         let remarks = steps.map(|step| {
             let hosts = listed(&step.left_behind, 3);
-            format!(
+            let what = format!(
                 "a failover moves only produce workloads and consume workloads with a group, so not {hosts}"
-            )
+            );
+            // Nothing judges the clients that have lost their cluster.
+            (what, self.in_cluster(run, step.from, |source| source.is_stopped()))
         });
 
         let plan = &self.deployment.plan;
@@ -299,7 +301,9 @@ impl Watcher for FailoverWatcher {
             format!("skips and order after the move to {target} were counted but not judged, because {target} lost committed records")
         });
 
-        let limits = SortedSet::from_iter(remarks).into_iter().map(|it| StatedLimit.because(it));
+        let limits = SortedSet::from_iter(remarks)
+            .into_iter()
+            .map(|(what, is_gone)| if is_gone { NotJudged } else { StatedLimit }.because(what));
         let unjudged = SortedSet::from_iter(unjudged).into_iter().map(|it| AfterDamage.because(it));
 
         let expectations = Vec::from_iter(self.deployment.expected.iter().flat_map(|it| record.judge(it)));

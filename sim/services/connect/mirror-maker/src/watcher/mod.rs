@@ -17,10 +17,10 @@ use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_run_record::ReservationKind::{KnownDifference, NotJudged};
 use trial_run_record::promise::Stage;
-use trial_run_record::{Account, Reservation, ServiceRecord};
+use trial_run_record::{Account, Reservation, ServiceRecord, Subject};
 use trial_service_api::{
-    Findings, OriginalEvent, PassedOver, RunView, RunningProcess, Service, ServiceNode, ServiceViolation,
-    WatchedStep, Watcher,
+    Findings, Loss, OriginalEvent, PassedOver, RunView, RunningProcess, Service, ServiceNode,
+    ServiceViolation, WatchedStep, Watcher,
 };
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
@@ -88,6 +88,13 @@ impl MirrorWatcher {
             list.push(
                 NotJudged
                     .because(format!("{flow} had no topic to copy; see its `topics` and `topics.exclude`")),
+            );
+        } else if watch.must_copy()
+            && self.expected_of(flow).next().is_some()
+            && watch.pairs.iter().all(|pair| pair.ledger.originals.is_empty())
+        {
+            list.push(
+                NotJudged.because(format!("{flow} had no record to copy, so its bounds counted nothing")),
             );
         }
 
@@ -263,7 +270,7 @@ impl Watcher for MirrorWatcher {
     }
 
     fn stages(&self, run: &dyn RunView) -> Vec<Stage> {
-        self.flows.iter().flat_map(|flow @ (watch, _)| watch.stages(is_done(flow, run))).collect()
+        self.flows.iter().flat_map(|flow @ (watch, _)| watch.stages(is_done(flow, run), run)).collect()
     }
 
     fn passed_over(&self, _run: &dyn RunView) -> Vec<PassedOver> {
@@ -282,6 +289,14 @@ impl Watcher for MirrorWatcher {
             let expected = self.expected_of(&watch.flow);
             let changes_records = watch.flow.changes_records;
             findings.expectations.extend(expected.flat_map(|it| it.judge(&record, changes_records)));
+            let count = record.topics.iter().map(|topic| watch.left_behind(topic, run)).sum();
+            if count > 0 && !self.may_lag(&watch.flow) {
+                findings.losses.push(Loss {
+                    part: Some(watch.flow.to_string()),
+                    count,
+                    subject: Subject::default(),
+                });
+            }
             findings.mishandled.extend(watch.duplicates(record.total.duplicates));
             findings.reservations.extend(watch.remarks(run.cluster(&record.from).as_deref()));
             findings.reservations.extend(self.reservations(watch, record.total.waiting, run));
