@@ -130,6 +130,15 @@ fn both_versions_get_the_random_faults_that_the_older_drew() {
 }
 
 #[test]
+fn an_upgrade_under_random_faults_lets_them_miss_but_drops_no_bound_unnoticed() {
+    let line = "upgrade s.toml --nemesis --from 4.3 --seeds 1-3";
+    trial(&scenario("versions-misses", "", ""), line, 0);
+
+    let said = trial(&scenario("versions-dropped", "", "[expect]\noutage_max = '1s'\n"), line, 2).0;
+    assert!(said.contains("was not judged under random faults"), "{said}");
+}
+
+#[test]
 fn an_upgrade_sets_apart_the_faults_of_unused_groups_and_has_rows_for_queries() {
     let upgrade = |name, end| trial(&scenario(name, "", end), "upgrade s.toml --from 4.3 --seeds 1-1", 0).0;
     let apart = "Only with a share group, which this scenario lacks: latest-reads-all";

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use toml::Table;
 use trial_campaign::{Extent, Job, Pool};
 use trial_node::KafkaVersion;
-use trial_reports::Verdict;
+use trial_reports::{Concern, Reservation, RunRecord, Verdict};
 use trial_runner::RunSpec;
 use trial_runner::spec::{Changes, ScenarioSource};
 use trial_scenarios::secret::Mask;
@@ -31,6 +31,10 @@ pub(super) struct SeedRunner {
     drawn: SortedMap<u64, String>,
     /// The scenario's file as each version reads it.
     files: [(KafkaVersion, Table); 2],
+    /// The number of faults that the user wrote. In a drawn scenario, they come first.
+    own_faults: usize,
+    /// The bounds that a drawn scenario no longer has.
+    dropped_bounds: Vec<Reservation>,
 }
 
 impl SeedRunner {
@@ -41,7 +45,16 @@ impl SeedRunner {
         scenarios: [&Scenario; 2],
     ) -> SeedRunner {
         let files = scenarios.map(|it| (it.behavior().kafka(), it.masked_file(&it.mask())));
-        SeedRunner { pool, seeds, repeat, mask: scenarios[1].mask(), drawn: SortedMap::new(), files }
+        SeedRunner {
+            pool,
+            seeds,
+            repeat,
+            mask: scenarios[1].mask(),
+            drawn: SortedMap::new(),
+            files,
+            own_faults: scenarios[1].faults.len(),
+            dropped_bounds: scenarios[1].dropped_bounds().collect(),
+        }
     }
 
     /// Returns true once a nemesis has run.
@@ -87,12 +100,15 @@ impl SeedRunner {
                 self.pool.submit(Job { extent: Extent::Whole, ..Job::new(spec) });
             }
 
-            let record = match self.pool.answer()? {
+            let mut record = match self.pool.answer()? {
                 Ok(completed) => completed.record,
                 Err(breakdown) => {
                     return Err(UpgradeError::Run(Box::new(breakdown), self.command(spec_of(self, seed)?)));
                 }
             };
+            if self.drawn.contains_key(&seed) {
+                self.judge_as_random(&mut record);
+            }
             if record.verdict == Verdict::Fail && outcome.first_failure.is_none() {
                 outcome.first_failure = Some(self.command(spec_of(self, seed)?));
             }
@@ -100,6 +116,14 @@ impl SeedRunner {
             self.drawn.extend(record.drawn_scenario.map(|text| (seed, text)));
         }
         Ok(outcome)
+    }
+
+    /// Gives the run of a drawn scenario the verdict that it would have under its nemesis, whose faults may miss.
+    fn judge_as_random(&self, record: &mut RunRecord) {
+        let is_drawn = |it: &Reservation| matches!(it.concern, Some(Concern::Fault { entry, .. }) if entry >= self.own_faults);
+        record.reservations.retain(|it| !is_drawn(it));
+        record.reservations.extend(self.dropped_bounds.iter().cloned());
+        record.decide();
     }
 
     fn command(&self, spec: RunSpec) -> String {
