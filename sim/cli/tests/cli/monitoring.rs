@@ -136,6 +136,29 @@ groups:
 }
 
 #[test]
+fn an_expected_alert_passes_only_if_prometheus_would_meet_it() {
+    let down = "alert: A, expr: up == 0";
+    let within = "alerts = ['A']\nalerts_within = '40s'";
+    for (expected, group, rule, code, message) in [
+        (within, "interval: 30s,", down, 0, "A: fired at"),
+        (within, "query_offset: 1m,", down, 2, "may fire A too late"),
+        ("alerts = ['A']", "interval: 1m30s,", down, 2, "may fire A too late"),
+        (
+            "alerts = ['A']",
+            "",
+            "alert: A, expr: '(sum(typo) or vector(0)) < 3'",
+            1,
+            "nobody here exports typo",
+        ),
+        ("alerts_silent = ['A']", "", "alert: A, expr: up == 1, for: 10m", 2, "A was still pending"),
+    ] {
+        let rules = format!("groups:\n- {{ name: g, {group} rules: [{{ {rule} }}] }}\n");
+        let said = run(&prepared("alerts-doubts", expected, &rules), "--alerts r.yml --no-reruns", code);
+        assert!(said.contains(message), "{said}");
+    }
+}
+
+#[test]
 fn an_absent_error_is_silent_but_an_absent_metric_is_not() {
     let rules = r#"
 groups:

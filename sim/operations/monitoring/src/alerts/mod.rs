@@ -79,7 +79,10 @@ pub fn judge(monitor: &Monitor, expect: &Expect, record: &mut RunRecord) -> Resu
         harm: harm(record),
     };
 
+    let outcomes = rules.all.iter().zip(&evaluation.rules).filter(|(rule, _)| rule.is_alert);
+    let evaluated = Vec::from_iter(outcomes.map(|(rule, outcome)| (rule, outcome.states.last().copied())));
     record.expectations.extend(expect::judge(expect, &alerts));
+    record.tell(expect::doubts(expect, &alerts, &evaluated));
     record.alerts = Some(alerts);
     record.decide();
     Ok(())

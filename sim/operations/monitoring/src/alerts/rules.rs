@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
+use trial_node::Span;
 use trial_scenarios::corpus::read_text;
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::nearest;
+use trial_text::quantity::parse_span;
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::selectors::{Selector, selectors, tokens, words};
@@ -33,9 +35,19 @@ pub(super) struct Rule {
     pub severity: Option<String>,
     pub expression: String,
     pub waits_for: Option<String>,
+    pub schedule: Schedule,
     pub selectors: Vec<Selector>,
     /// The rule for promtool. It has no annotations, which cannot change when an alert fires.
     pub fields: Value,
+}
+
+/// The keys of a rule's group that say when Prometheus evaluates it. Each is zero unless it is set.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Schedule {
+    pub interval: Span,
+    pub query_offset: Span,
+    /// The number of alerts beyond which the rule gives none.
+    pub limit: usize,
 }
 
 impl Rules {
@@ -161,8 +173,23 @@ impl Rule {
             selectors: selectors(&expression),
             expression: expression.trim().to_owned(),
             waits_for: text("for"),
+            schedule: Schedule::read(group)?,
             fields: fields.into(),
         })
+    }
+}
+
+impl Schedule {
+    fn read(group: &Yaml) -> Result<Schedule, String> {
+        let text = |key| group.at(&[key]).text().filter(|it| it != "0");
+        let span = |key| {
+            text(key).map_or(Ok(Span::ZERO), |it| {
+                parse_span(&it).map_err(|error| format!("its group's {key}: {error}"))
+            })
+        };
+        let limit = text("limit")
+            .map_or(Ok(0), |it| it.parse().map_err(|_| "its group's limit: expected a number"))?;
+        Ok(Schedule { interval: span("interval")?, query_offset: span("query_offset")?, limit })
     }
 }
 
