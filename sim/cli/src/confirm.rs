@@ -25,7 +25,7 @@ use trial_real_broker_run::{Chain, Experiment, Failure, Fitting, RealError};
 use trial_reports::answer::WARNING;
 use trial_reports::layout::Summary;
 use trial_reports::printed::{Confirmation, TriedFix};
-use trial_reports::{CauseRecord, Fix, RunRecord};
+use trial_reports::{CauseRecord, Fix, Reservation, ReservationKind, RunRecord};
 use trial_runner::proof::edited;
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_sorted::SortedSet;
@@ -133,7 +133,13 @@ impl Tried {
     fn is_fixed(&self) -> bool {
         self.shared.is_empty()
             && self.record.has_held()
+            && self.gaps().next().is_none()
             && self.record.timeline.faults.iter().all(|it| !it.had_no_effect || self.is_miss_simulated)
+    }
+
+    /// Lists what the run could not judge. With a fix, it need not reach the events that led to the failure.
+    fn gaps(&self) -> impl Iterator<Item = &Reservation> {
+        self.record.obstacles().filter(|it| it.kind != ReservationKind::FaultMissed)
     }
 }
 
@@ -305,6 +311,7 @@ fn try_fix(
                 None if tried.is_fixed() => {
                     format!("CONFIRMED: with it, {} passed", counted(runs as u64, "real run"))
                 }
+                None if let Some(gap) = tried.gaps().next() => format!("undecided: {}", gap.what),
                 None if Failure::all(&tried.record).is_empty() => {
                     "undecided: a fault had no effect in the real run".to_owned()
                 }

@@ -95,6 +95,18 @@ fn a_red_run_and_its_fix_are_confirmed() {
 }
 
 #[test]
+fn a_demand_that_real_brokers_cannot_show_is_no_pass() {
+    let more = "expect = { reached = ['loading-logs'], checkers = ['lost-write', 'log-matching'] }";
+    let words = "run small.toml --real --broker broker.toml";
+    expect(
+        &prepare("real-unseen", more, SERVE),
+        words,
+        2,
+        &["reached loading-logs", "expect.checkers log-matching"],
+    );
+}
+
+#[test]
 fn a_failure_that_the_broker_lacks_is_not_reproduced() {
     let folder = prepare("real-lacks", "", SERVE);
     let words = "confirm small.toml --set cluster.config.message.max.bytes=10 --broker broker.toml --tries 1";

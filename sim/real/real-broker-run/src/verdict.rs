@@ -4,7 +4,7 @@ use trial_node::Span;
 use trial_real_brokers::{ClusterStatus, Launcher};
 use trial_run_record::ReservationKind::{FaultMissed, NotJudged, Observation};
 use trial_run_record::{Demand, Expectation, LoggedException, RealRecord, RunRecord, Subject};
-use trial_scenarios::Expect;
+use trial_scenarios::{CheckerSelection, Expect};
 use trial_sorted::Sort;
 
 use crate::excuse::{decide, match_causes};
@@ -55,6 +55,14 @@ pub(crate) fn judge(
         record,
     );
     reserve_missed_harm(&experiment.scenario.expect, &simulated, record);
+
+    let mut unseen = Vec::new();
+    if matches!(experiment.scenario.expect.checkers, CheckerSelection::Named(_))
+        && !real.not_judged.is_empty()
+    {
+        let names = real.not_judged.join(", ");
+        unseen.push(NotJudged.because(format!("expect.checkers {names}: requires a simulated cluster")));
+    }
     for kind in &experiment.scenario.expect.reached {
         let mut events = record.timeline.events.iter().filter(|it| it.at_ns >= experiment.scenario.warmup.0);
         match events.any(|it| it.kind == *kind) {
@@ -62,7 +70,12 @@ pub(crate) fn judge(
             false if SURVEYED_EVENTS.contains(&kind.as_str()) => {
                 record.reservations.push(FaultMissed.because(format!("the run was not seen to reach {kind}")))
             }
-            false => real.not_judged.push(format!("reaches {kind}")),
+            false => {
+                unseen.push(
+                    FaultMissed.because(format!("real brokers do not show whether the run reached {kind}")),
+                );
+                real.not_judged.push(format!("reaches {kind}"));
+            }
         }
     }
 
@@ -106,6 +119,10 @@ pub(crate) fn judge(
         shown,
         ..real
     });
+
+    // These come last, because what Trial cannot see is no difference between the simulated and the real run.
+    record.tell(unseen);
+    record.decide();
 }
 
 /// Lists the brokers' unexpected exceptions, and gives each violation the last one before it.
