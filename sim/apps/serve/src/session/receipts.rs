@@ -282,13 +282,17 @@ mod tests {
     fn a_transaction_that_cannot_commit_is_a_refusal() {
         for (error_code, commits) in [(0, None), (48, Some(1))] {
             let mut receipts = Receipts::default();
-            let body = Box::new(RequestKind::EndTxn(EndTxnRequest { committed: true, ..Default::default() }));
+            let mut request = EndTxnRequest::default();
+            request.committed = true;
+            let body = Box::new(RequestKind::EndTxn(request));
             receipts.send(
                 Some(CONN),
                 &Request { correlation_id: 0, api_version: 4, client_id: "a".into(), body },
             );
 
-            let body = Box::new(ResponseKind::EndTxn(EndTxnResponse { error_code, ..Default::default() }));
+            let mut answer = EndTxnResponse::default();
+            answer.error_code = error_code;
+            let body = Box::new(ResponseKind::EndTxn(answer));
             let response = Response { correlation_id: 0, api_version: 4, body };
             receipts.receive(&Input::Response { conn: CONN, response });
             assert_eq!(receipts.refusals(&Receipts::default()).map(|it| it.refused.commits), commits);
