@@ -64,7 +64,7 @@ pub enum Column {
     Seconds,
     /// The number of brokers.
     Brokers,
-    /// The brokers that started or stopped.
+    /// The brokers that started or stopped, in this row or just before it.
     Restarts,
     /// The cores that a broker has.
     Cores,

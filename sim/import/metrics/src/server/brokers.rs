@@ -34,7 +34,8 @@ impl Server<'_> {
         let range = brokers.grid.window + brokers.scraping.interval - 0.001;
         for (metric, column) in READINGS {
             let (function, seconds) = match column {
-                Column::Restarts => ("resets", range),
+                // `rate()` is also too low if the counter starts over just before its range.
+                Column::Restarts => ("resets", range + brokers.scraping.interval),
                 Column::Cores | Column::Connections => ("last_over_time", brokers.scraping.lookback()),
                 _ => ("rate", range),
             };
