@@ -68,6 +68,9 @@ impl Scenario {
                 "it can commit a record that is not yet processed; set enable.auto.offset.store to simulate that",
             ),
             STORE => Some("only a consume workload commits in the background"),
+            "offsets.topic.replication.factor" => Some(
+                "yours is above the number of brokers, so a group on real Kafka gets no record; lower it",
+            ),
             "interceptor.classes" => Some("an interceptor can change or drop records"),
             _ if name.starts_with(START_SCRIPT_OF) => Some(
                 "Trial assumed that the image turns KAFKA_ variables into configs; check that, or your broker may ignore them",
