@@ -3,7 +3,9 @@
 use trial_bench::topics::{Retention, Shrinking};
 use trial_node::Span;
 use trial_scenarios::machines::MachineCatalog;
-use trial_size_report::{ClusterHealth, OfferRow, Simulated, SizeRecord, Standing, dollars, to_text};
+use trial_size_report::{
+    CapacityLimit, ClusterHealth, OfferRow, Simulated, SizeRecord, Standing, dollars, to_text,
+};
 
 use crate::answer::answer;
 use crate::arithmetic::price;
@@ -11,6 +13,7 @@ use crate::arithmetic::usage::Usage;
 use crate::question::SizeQuestion;
 use crate::question::derived::derived_machine;
 use crate::question::planning::YearlyGrowth;
+use crate::studies::ceilings::{mark_own_choices, sellers_rule};
 use crate::tests::{assert_between, cluster, edit, first_choice, machine, quotes, records, until};
 
 const DAY_S: u64 = 86_400;
@@ -74,6 +77,7 @@ fn the_cheapest_offer_is_taken_only_if_its_latency_is_known_to_do() {
     let text = to_text(&tight);
     assert!(
         text.contains("misses the goal: its seller's p99 is 76.0 ms")
+            && !text.contains("76.0 ms, before")
             && text.contains("but its p99 is unknown"),
         "{text}"
     );
@@ -117,6 +121,30 @@ fn msk_tiers_no_topic_below_three_days() {
     assert_eq!([2, 3].map(is_tiered), [false, true]);
     assert!(!quotes(&load(20.0, 2, &["MSK Standard"]))[0].is_tiered);
     assert_eq!(answered(&on_msk(load(1.0, 30, &[]), "kafka.t3.small")).cluster.local_retention_s, None);
+}
+
+#[test]
+fn the_rule_of_aws_counts_the_uploads_only_of_a_tiered_cluster() {
+    let question = on_msk(load(20.0, 7, &[]), "kafka.m7g.large");
+    let rate = |is_tiered| {
+        let mut brokers = cluster(&question, 3);
+        brokers.choices.is_tiered = is_tiered;
+        sellers_rule(&question, &brokers).unwrap().rate
+    };
+    assert_between(rate(false) / rate(true), 1.2, 1.25);
+}
+
+#[test]
+fn the_machines_are_never_a_limit_of_trials_own_choice() {
+    let question = load(20.0, 1, &[]);
+    let mut record = answered(&question);
+    record.limits = Vec::from(
+        ["network", "partitions"]
+            .map(|key| CapacityLimit { key: key.to_owned(), ..CapacityLimit::default() }),
+    );
+
+    mark_own_choices(&question, &cluster(&question, 3), &mut record);
+    assert_eq!(Vec::from_iter(record.limits.iter().map(|it| it.is_own_choice)), [false, true]);
 }
 
 #[test]

@@ -98,3 +98,23 @@ impl Reads {
         self.readers.values().any(|reader| reader.offsets.is_empty())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_that_goes_back_changes_no_order() {
+        let has_reordered = |records: &[(i64, u64)]| {
+            let mut reads = Reads::default();
+            for &(offset, sequence) in records {
+                let id = Some(RecordId { producer: 0, sequence });
+                reads.read(0, &TopicPartition::new("orders", 0), Offset(offset), id);
+            }
+            reads.has_reordered()
+        };
+
+        assert!(!has_reordered(&[(0, 0), (1, 1), (0, 0), (1, 1)]));
+        assert!(has_reordered(&[(0, 1), (1, 0)]));
+    }
+}

@@ -280,10 +280,10 @@ mod tests {
 
     #[test]
     fn a_transaction_that_cannot_commit_is_a_refusal() {
-        for (error_code, commits) in [(0, None), (48, Some(1))] {
+        for (committed, error_code, commits) in [(true, 0, None), (true, 48, Some(1)), (false, 48, None)] {
             let mut receipts = Receipts::default();
             let mut request = EndTxnRequest::default();
-            request.committed = true;
+            request.committed = committed;
             let body = Box::new(RequestKind::EndTxn(request));
             receipts.send(
                 Some(CONN),

@@ -189,3 +189,10 @@ fn a_mirror_without_topics_is_a_reservation() {
     let mirror = |topics| reserved(&run(TWO, &format!("{MIRROR}config = {{ topics = '{topics}' }}")));
     assert_eq!((mirror("odrers"), mirror("orders")), (vec![ReservationKind::NotJudged], vec![]));
 }
+
+#[test]
+fn a_coordinator_loads_its_whole_log_through_a_small_buffer() {
+    let cluster = ONE.replace("config = {", "config = { 'offsets.load.buffer.size' = 1,");
+    let record = run(&cluster, &format!("{GROUPS}[[fault]]\nat = '11s'\nrestart = 'broker-1'"));
+    assert_eq!((violated(&record), record.verdict), (vec![], Verdict::Pass));
+}

@@ -193,6 +193,18 @@ mp.messaging.incoming.other.connector=smallrye-amqp";
 }
 
 #[test]
+fn a_channel_that_ignores_commits_keeps_its_offsets_only_if_kafkas_client_commits() {
+    for (commits, expected) in [(true, "group = shop"), (false, "!group = shop")] {
+        let settings = format!(
+            "mp.messaging.incoming.in.connector=smallrye-kafka
+mp.messaging.incoming.in.commit-strategy=ignore
+mp.messaging.incoming.in.enable.auto.commit={commits}"
+        );
+        assert_has(&plain(&[(PROPERTIES, &settings)]), &["kind = consume", expected]);
+    }
+}
+
+#[test]
 fn librdkafka_has_its_own_defaults() {
     let settings = (
         "app.ini",

@@ -55,6 +55,7 @@ fn tests_builds_packages_and_developers_files_decide_nothing() {
             "# acks: 0\nracks: 1\nenv: [{ name: KAFKA_ACKS, value: '-1' }, { name: SERVERS, value: '0' }]",
         ),
         ("chart/templates/app.yaml", "apiVersion: apps/v1\n{{ include a }}\nkafka: {{ .Values.kafka }}"),
+        ("k8s/job.yaml", "kafka: { retries: 0 }"),
         ("bench.sh", "kafka-producer-perf-test \\\n --producer-props acks=1"),
     ]);
 
@@ -435,6 +436,7 @@ resource \"confluent_kafka_acl\" \"a\" {}\ndata \"confluent_kafka_topic\" \"a\" 
     let scenario = beside_sound(&[
         ("main.tf", terraform),
         ("dev/main.tf", "resource \"confluent_kafka_topic\" \"a\" {}"),
+        ("workers.tf", "resource \"instaclustr_kafka_connect_cluster_v2\" \"a\" {}"),
         (
             "infra/index.ts",
             "import * as aws from '@pulumi/aws'\nnew aws.ecs.Cluster('a', { KAFKA_TOPIC: a })",
@@ -594,4 +596,30 @@ fn a_source_of_settings_that_the_repository_lacks_is_named() {
     let with = |import| beside_sound(&[("shop/src/main/resources/application.properties", import)]);
     assert_has(&with("spring.config.import=optional:consul:"), &[FILES, "consul"]);
     assert_has(&with("spring.config.import=optional:file:local.yml"), &[NOTHING]);
+}
+
+#[test]
+fn a_script_that_only_repeats_known_topics_decides_nothing() {
+    let script = "kafka-topics --create --topic orders --partitions 2 --replication-factor 3";
+    assert_has(&beside_sound(&[("first.sh", script), ("second.sh", script)]), &["partitions = 2", NOTHING]);
+}
+
+#[test]
+fn a_topic_over_the_limit_counts_if_no_other_is_kept_like_it() {
+    let with_last = |last: &str| {
+        let topic = |(number, config): (usize, &str)| {
+            let (name, replicas) = (char::from(b'a' + number as u8), number % 3 + 1);
+            let spec = format!(
+                "{{ topicName: {name}, partitions: 10, replicas: {replicas}, config: {{ {config} }} }}"
+            );
+            format!("---\napiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nspec: {spec}\n")
+        };
+        let configs = [[""; 3], ["cleanup.policy: compact"; 3]].concat().into_iter();
+        let configs = configs.chain(["min.insync.replicas: 1", "min.insync.replicas: 1", last]);
+        let files = [("topics.yml", String::from_iter(configs.enumerate().map(topic)))];
+        import(&files, &ImportOptions { partitions_max: Some(80), ..ImportOptions::default() })
+    };
+
+    assert_has(&with_last("min.insync.replicas: 1"), &[CLIENT, "over 80 partitions"]);
+    assert_has(&with_last(""), &[NOTHING, "over 80 partitions"]);
 }

@@ -159,6 +159,13 @@ fn a_library_without_a_reader_gets_its_own_defaults() {
 }
 
 #[test]
+fn properties_that_name_no_node_may_be_an_excerpt() {
+    let incident =
+        of_files(&[("server.properties", "log.dirs=/data\nnum.partitions=2\nmin.insync.replicas=2\n")]);
+    assert_has(&settings(&incident), &["b:num.partitions=2", "!b!"]);
+}
+
+#[test]
 fn a_file_that_cannot_be_parsed_still_gives_single_settings() {
     let incident = of_files(&[("compose.yaml", COMPOSE.replace("apache/kafka:3.9.0", "[x"))]);
 

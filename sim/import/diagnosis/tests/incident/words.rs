@@ -230,6 +230,16 @@ fn damaged_texts_cause_no_panic() {
 }
 
 #[test]
+fn loose_words_are_no_guess_beside_an_unknown_error() {
+    let words = "We need more performance from what our consumers do.";
+    assert_ne!(errors(&of_text(words)), "");
+    assert_eq!(
+        errors(&of_text(&format!("{words}\norg.apache.kafka.common.errors.BrandNewException: no"))),
+        ""
+    );
+}
+
+#[test]
 fn only_a_path_that_cannot_be_read_is_an_error() {
     let sources = IncidentSources { paths: vec!["no-such.log".into()], ..IncidentSources::default() };
     let error = Incident::read(&sources, &[], &ImportOptions::default()).unwrap_err();
