@@ -116,8 +116,11 @@ fn source(name: &Field, values: &Values, inputs: &ById<'_>) -> Source {
         Source::Computed
     } else if is_taken_over(name, values, inputs) {
         Source::TakenOver
-    } else if SortedSet::from_iter(values.values().flatten()).len() > 1 && is_copied(values, inputs) {
-        // A constant may equal a field of the input by chance.
+    } else if SortedSet::from_iter(values.values().flatten()).len() > 1
+        && !is_numbering(values)
+        && is_copied(values, inputs)
+    {
+        // A constant or a counter may equal a field of the input by chance.
         Source::Copied
     } else {
         Source::Computed

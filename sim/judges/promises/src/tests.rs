@@ -136,6 +136,7 @@ fn under_at_least_once_a_copy_in_a_row_must_be_right_or_added_up() {
     assert!(!breaks("1 5/2 7", "1 5/2 14"));
     assert!(!breaks("1 5/2 7", "1 5/2 0/2 7"));
     assert!(!breaks("1 5/2 12", "1 5/2 19"));
+    assert!(!breaks("1 1/2 2", "1 1/2 3"), "a counter only happens to equal the id");
 }
 
 #[test]
