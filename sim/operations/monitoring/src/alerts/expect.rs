@@ -2,13 +2,13 @@
 
 use trial_node::Span;
 use trial_run_record::ReservationKind::{KnownDifference, NotJudged};
-use trial_run_record::{AlertRecord, Alerts, Expectation, ExpectationId, Firing, Reservation};
+use trial_run_record::{AlertRecord, Expectation, ExpectationId, Firing, Reservation};
 use trial_scenarios::Expect;
 use trial_text::nearest;
-use trial_text::quantity::format_span;
+use trial_text::quantity::{format_span, parse_span};
 
 use super::firings::State;
-use super::rules::{Rule, Schedule};
+use super::rules::Schedule;
 use super::{AlertError, Rules};
 
 /// Checks before a run that the rules have every alert that `[expect]` names.
@@ -36,92 +36,100 @@ pub fn check_expected(expect: &Expect, rules: Option<&Rules>) -> Result<(), Aler
     Ok(())
 }
 
-pub(super) fn judge(expect: &Expect, alerts: &Alerts) -> Vec<Expectation> {
-    // Several rules can share a name, such as one per severity.
-    let expectation =
-        |id: ExpectationId, name: &str, verb: &str, is_met: &dyn Fn(&[&AlertRecord]) -> bool| {
-            let rules: Vec<_> = alerts.rules.iter().filter(|rule| rule.name == name).collect();
-            let found: Vec<_> =
-                rules.iter().flat_map(|rule| [vec![rule.outcome()], rule.blind.clone()].concat()).collect();
-            Expectation {
-                id: id.of(name),
-                what: format!("alert {name} {verb}"),
-                met: is_met(&rules),
-                found: found.join("; "),
-                subject: Default::default(),
-            }
+/// An alerting rule after its evaluation.
+pub(super) struct Evaluated<'a> {
+    pub record: &'a AlertRecord,
+    pub schedule: Schedule,
+    /// Its state after each scrape.
+    pub states: &'a [State],
+}
+
+impl Evaluated<'_> {
+    /// Returns true if it fires as expected, however the evaluations of `schedule` fall between scrapes that are `scrape` apart.
+    fn fires(&self, expect: &Expect, schedule: Schedule, scrape: Span) -> bool {
+        let AlertRecord { blind, firings, subjects, waits_for, .. } = self.record;
+        // A rule such as `absent(typo)` is true from the start, only because it is blind.
+        if !blind.is_empty() && self.states.first() != Some(&State::Inactive) {
+            return false;
+        }
+        if schedule.limit > 0 && subjects.len() > schedule.limit {
+            return false;
+        }
+
+        // One evaluation notices the condition, and another that its `for` is over.
+        let waits = waits_for.as_deref().is_some_and(|it| parse_span(it).ok() != Some(Span::ZERO));
+        let lag = schedule.interval.0.saturating_mul(if waits { 2 } else { 1 });
+        let is_seen = |firing: &Firing| {
+            schedule.interval <= scrape
+                || firing.to_ns.is_none_or(|to| to.saturating_sub(firing.from_ns) >= lag)
         };
-    let fired = |rule: &&AlertRecord| rule.firings.iter().any(|firing| counts(rule, firing));
-    let fires = expect.alerts.iter().map(|name| match expect.alerts_within {
-        None => expectation(ExpectationId::key("alerts"), name, "fires", &|rules| rules.iter().any(fired)),
-        Some(limit) => {
-            let id = ExpectationId::key("alerts_within").bounded(limit.0);
-            expectation(id, name, &format!("fires within {} of a fault", format_span(limit)), &|rules| {
-                rules.iter().filter_map(|rule| rule.delay_ns()).any(|delay| delay <= limit.0)
-            })
+        let is_in_time = |firing: &Firing| {
+            let latest = firing
+                .after_fault_ns
+                .map(|it| it.saturating_add(lag).saturating_add(schedule.query_offset.0));
+            expect.alerts_within.is_none_or(|limit| latest.is_some_and(|it| it <= limit.0))
+        };
+        firings.iter().any(|it| is_seen(it) && is_in_time(it))
+    }
+
+    /// Returns true if it fires as expected when each scrape is evaluated at once, as in the run.
+    fn has_fired(&self, expect: &Expect) -> bool {
+        self.fires(expect, Schedule { interval: Span::ZERO, query_offset: Span::ZERO, limit: 0 }, Span::ZERO)
+    }
+}
+
+/// Several rules can share a name, such as one per severity.
+fn named<'a, 'b>(rules: &'a [Evaluated<'b>], name: &'a str) -> impl Iterator<Item = &'a Evaluated<'b>> {
+    rules.iter().filter(move |rule| rule.record.name == name)
+}
+
+pub(super) fn judge(expect: &Expect, rules: &[Evaluated<'_>]) -> Vec<Expectation> {
+    let expectation = |id: ExpectationId, name: &str, verb: &str, met: bool| {
+        let found =
+            named(rules, name).flat_map(|it| [vec![it.record.outcome()], it.record.blind.clone()].concat());
+        Expectation {
+            id: id.of(name),
+            what: format!("alert {name} {verb}"),
+            met,
+            found: Vec::from_iter(found).join("; "),
+            subject: Default::default(),
+        }
+    };
+    let fires = expect.alerts.iter().map(|name| {
+        let met = named(rules, name).any(|rule| rule.has_fired(expect));
+        match expect.alerts_within {
+            None => expectation(ExpectationId::key("alerts"), name, "fires", met),
+            Some(limit) => {
+                let id = ExpectationId::key("alerts_within").bounded(limit.0);
+                expectation(id, name, &format!("fires within {} of a fault", format_span(limit)), met)
+            }
         }
     });
-    let is_silent = |rule: &&AlertRecord| rule.firings.is_empty() && rule.blind.is_empty();
     let silent = expect.alerts_silent.iter().map(|name| {
-        expectation(ExpectationId::key("alerts_silent"), name, "stays silent", &|rules| {
-            rules.iter().all(is_silent)
-        })
+        let met = named(rules, name).all(|it| it.record.firings.is_empty() && it.record.blind.is_empty());
+        expectation(ExpectationId::key("alerts_silent"), name, "stays silent", met)
     });
     fires.chain(silent).collect()
 }
 
-/// A rule such as `(typo or vector(0)) < 3` fires from the start, only because it is blind.
-fn counts(rule: &AlertRecord, firing: &Firing) -> bool {
-    rule.blind.is_empty() || firing.fault.is_some()
-}
-
-/// Lists the alerts for which the run cannot show what Prometheus would do. `evaluated` has the rule of each of `alerts`,
-/// and its state at the end of the run.
-pub(super) fn doubts(
-    expect: &Expect,
-    alerts: &Alerts,
-    evaluated: &[(&Rule, Option<State>)],
-) -> Vec<Reservation> {
-    let named =
-        |name: &str| Vec::from_iter(alerts.rules.iter().zip(evaluated).filter(|(it, _)| it.name == name));
-    let at_once = Schedule { interval: Span::ZERO, query_offset: Span::ZERO, limit: 0 };
-    let is_met = |name: &str| named(name).iter().any(|(alert, _)| is_certain(expect, alert, at_once, 0));
+/// Lists the alerts for which a run with scrapes that are `scrape` apart cannot show what Prometheus would do.
+pub(super) fn doubts(expect: &Expect, rules: &[Evaluated<'_>], scrape: Span) -> Vec<Reservation> {
     let mut doubts = Vec::new();
-
     for name in &expect.alerts {
-        if is_met(name)
-            && !named(name)
-                .iter()
-                .any(|(alert, (rule, _))| is_certain(expect, alert, rule.schedule, alerts.interval_ns))
-        {
+        let is_certain = named(rules, name).any(|rule| rule.fires(expect, rule.schedule, scrape));
+        if !is_certain && named(rules, name).any(|rule| rule.has_fired(expect)) {
             doubts.push(KnownDifference.because(format!(
                 "Prometheus may fire {name} too late or never, because of its group's interval, query_offset or limit"
             )));
         }
     }
+
     for name in &expect.alerts_silent {
-        if named(name).iter().any(|(_, (_, last))| *last == Some(State::Pending)) {
+        if named(rules, name).any(|rule| rule.states.last() == Some(&State::Pending)) {
             doubts.push(
                 NotJudged.because(format!("{name} was still pending when the run ended; raise `duration`")),
             );
         }
     }
     doubts
-}
-
-/// Returns true if an alert fires in time however the evaluations of its group fall between the scrapes.
-fn is_certain(expect: &Expect, alert: &AlertRecord, schedule: Schedule, scrape_ns: u64) -> bool {
-    // One evaluation notices the condition, and another that its `for` is over.
-    let evaluations = if alert.waits_for.is_some() { 2 } else { 1 };
-    let lag =
-        if schedule.interval.0 > scrape_ns { schedule.interval.0.saturating_mul(evaluations) } else { 0 };
-
-    let lasts = |firing: &Firing| firing.to_ns.is_none_or(|to| to.saturating_sub(firing.from_ns) >= lag);
-    let is_in_time = |firing: &Firing| {
-        let latest =
-            firing.after_fault_ns.map(|it| it.saturating_add(lag).saturating_add(schedule.query_offset.0));
-        expect.alerts_within.is_none_or(|limit| latest.is_some_and(|it| it <= limit.0))
-    };
-    let is_within_limit = schedule.limit == 0 || alert.subjects.len() <= schedule.limit;
-    is_within_limit && alert.firings.iter().any(|it| counts(alert, it) && lasts(it) && is_in_time(it))
 }

@@ -80,9 +80,11 @@ pub fn judge(monitor: &Monitor, expect: &Expect, record: &mut RunRecord) -> Resu
     };
 
     let outcomes = rules.all.iter().zip(&evaluation.rules).filter(|(rule, _)| rule.is_alert);
-    let evaluated = Vec::from_iter(outcomes.map(|(rule, outcome)| (rule, outcome.states.last().copied())));
-    record.expectations.extend(expect::judge(expect, &alerts));
-    record.tell(expect::doubts(expect, &alerts, &evaluated));
+    let evaluated = Vec::from_iter(alerts.rules.iter().zip(outcomes).map(|(record, (rule, outcome))| {
+        expect::Evaluated { record, schedule: rule.schedule, states: &outcome.states }
+    }));
+    record.expectations.extend(expect::judge(expect, &evaluated));
+    record.tell(expect::doubts(expect, &evaluated, samples.interval));
     record.alerts = Some(alerts);
     record.decide();
     Ok(())
