@@ -273,7 +273,7 @@ fn a_step_that_cannot_work_gets_one_message() {
 #[test]
 fn a_client_that_dies_with_its_region_is_not_judged() {
     let reader = "[[workload]]\ncluster = 'A'\nkind = 'consume'\ntopic = 'orders'\n";
-    let record = run(&format!("{REGION_LOST}\n{reader}"), &[]).record;
+    let record = run(&format!("{REGION_LOST}\n{reader}"), &["failover.1.topics=['orders']"]).record;
     assert!(
         record.obstacles().any(|it| it.what.contains("a failover moves only")),
         "{:?}",

@@ -197,7 +197,38 @@ fn the_records_that_a_lost_source_takes_with_it_are_lost() {
     let total = green(&text, &["expect.lost_max=42"])[0].total;
     assert!((38..=42).contains(&total.waiting) && total.missing == 0, "{total:?}");
     assert_eq!(run(&text, &[]).verdict, Verdict::Fail);
-    assert_eq!(run(&format!("promise = 'at-least-once'\n{text}"), &[]).verdict, Verdict::Fail);
+
+    // A guarantee gives the mirror's topics Kafka's three replicas.
+    let replicas = [
+        "",
+        "checkpoints.topic.",
+        "heartbeats.topic.",
+        "offset-syncs.topic.",
+        "config.storage.",
+        "offset.storage.",
+        "status.storage.",
+    ]
+    .map(|prefix| format!("config.'{prefix}replication.factor' = 1\n"));
+    let text = file("AB", &[&mirror('A', 'B', &replicas.concat()), faults]);
+    let summary = trial_reports::run_summary(&run(&format!("promise = 'at-least-once'\n{text}"), &[]), None)
+        .to_string();
+    assert!(summary.contains("records behind"), "{summary}");
+}
+
+#[test]
+fn a_move_that_was_undone_does_not_account_for_a_lost_source() {
+    let rest = "[[topic]]\ncluster = 'B'\nname = 'orders'\npartitions = 2\nreplication_factor = 1\n\
+                [[failover]]\nat = '5s'\nfrom = 'A'\nto = 'B'\nnotice = '0s'\n\
+                [[failover]]\nat = '7s'\nfrom = 'B'\nto = 'A'\nnotice = '0s'\n\
+                [[fault]]\nat = '10s'\npartition = { between = ['a-broker-1', 'b-mirror-a-0'] }\n\
+                [[fault]]\nat = '12s'\npower_off = { cluster = 'A' }";
+    let record = run(&file("AB", &[&mirror('A', 'B', ""), &mirror('B', 'A', ""), rest]), &[]);
+    let is_of_mirror = |what: &str| what.starts_with("the mirror from A to B loses");
+    assert!(
+        record.expectations.iter().any(|it| !it.met && is_of_mirror(&it.what)),
+        "{:?}",
+        record.expectations
+    );
 }
 
 #[test]

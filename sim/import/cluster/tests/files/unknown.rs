@@ -620,6 +620,6 @@ fn a_topic_over_the_limit_counts_if_no_other_is_kept_like_it() {
         import(&files, &ImportOptions { partitions_max: Some(80), ..ImportOptions::default() })
     };
 
-    assert_has(&with_last("min.insync.replicas: 1"), &[CLIENT, "over 80 partitions"]);
+    assert_has(&with_last("min.insync.replicas: 1"), &["client-skipped", "over 80 partitions"]);
     assert_has(&with_last(""), &[NOTHING, "over 80 partitions"]);
 }

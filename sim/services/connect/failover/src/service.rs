@@ -158,11 +158,13 @@ impl Deployment for FailoverDeployment {
     }
 
     fn fails_over(&self, cluster: &str, topic: &str) -> bool {
-        let from = self.plan.topology.find(cluster);
-        self.plan
-            .steps
-            .iter()
-            .any(|step| Some(step.from) == from && step.moves() && step.topics().contains(topic))
+        // A step does not count what its clients write after they have come back.
+        let own = self.plan.topology.find(cluster);
+        let moves = self.plan.steps.iter().filter(|step| step.moves() && step.topics().contains(topic));
+        let last = moves
+            .filter(|step| [Some(step.from), Some(step.to)].contains(&own))
+            .max_by_key(|step| step.entry.at);
+        last.is_some_and(|step| Some(step.from) == own)
     }
 
     /// Only an unplanned step is rehearsed.

@@ -50,9 +50,15 @@ impl Plan {
         if step.entry.catches_up() {
             self.check_copies(&step)?;
         }
-        if step.moves() && step.entry.topics.is_none() && step.entry.groups.is_none() {
-            let hosted = self.topology.view(scenario, from).hosted_workloads().into_iter();
-            step.left_behind = hosted.filter(|(it, _)| !can_move(it)).flat_map(|(_, hosts)| hosts).collect();
+        if step.moves() && step.entry.groups.is_none() {
+            let topics = step.topics();
+            let mut hosted = self.topology.view(scenario, from).hosted_workloads();
+            hosted.retain(|(it, _)| {
+                let is_meant =
+                    step.entry.topics.is_none() || it.topics().iter().any(|name| topics.contains(name));
+                is_meant && !can_move(it)
+            });
+            step.left_behind = hosted.into_iter().flat_map(|(_, hosts)| hosts).collect();
         }
 
         self.steps.push(step);

@@ -36,7 +36,7 @@ pub(crate) struct Step {
     /// The hosts of each topic's producers after the step.
     pub producers: SortedMap<String, Vec<String>>,
     pub groups: SortedMap<String, MovedGroup>,
-    /// The hosts of the clients that no step can move, if this one was to move everything.
+    /// The hosts of the clients that no step can move, and that this one was meant to.
     pub left_behind: Vec<String>,
 }
 

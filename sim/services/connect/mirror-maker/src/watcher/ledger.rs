@@ -243,28 +243,32 @@ impl Ledger {
     /// still hold those that the source has deleted.
     pub fn missing(&self, is_done: bool) -> impl Iterator<Item = usize> {
         let passed = if is_done { self.frontier.max(self.deleted) } else { self.frontier };
-        let latest = self.is_compacted.then(|| self.latest_by_key());
+        let needed = self.is_compacted.then(|| self.uncopied_values());
         let lacks_copy = move |index: &usize| {
             let original = &self.originals[*index];
-            let is_kept = |latest: &SortedMap<u64, usize>| {
-                !original.is_tombstone && latest.get(&original.key) == Some(index)
-            };
-            original.fate == Fate::Committed
-                && original.copies.is_none()
-                && latest.as_ref().is_none_or(is_kept)
+            let is_needed = needed.as_ref().is_none_or(|needed| needed.get(&original.key) == Some(index));
+            original.fate == Fate::Committed && original.copies.is_none() && is_needed
         };
         (0..if self.is_source_truncated { 0 } else { passed }).filter(lacks_copy)
     }
 
-    /// Finds the index of each key's latest committed original. Compaction removes that only if it is a tombstone.
-    fn latest_by_key(&self) -> SortedMap<u64, usize> {
-        let mut latest = SortedMap::new();
-        for (index, original) in self.originals.iter().enumerate() {
-            if original.fate == Fate::Committed {
-                latest.insert(original.key, index);
+    /// Finds the index of each key's latest value, which compaction never removes, unless the key's last copy equals it.
+    fn uncopied_values(&self) -> SortedMap<u64, usize> {
+        let mut last_copies = SortedMap::new();
+        let mut uncopied = SortedMap::new();
+        for (index, original) in
+            self.originals.iter().enumerate().filter(|(_, it)| it.fate == Fate::Committed)
+        {
+            if original.copies.is_some() {
+                last_copies.insert(original.key, original.content);
+            }
+            if original.is_tombstone || last_copies.get(&original.key) == Some(&original.content) {
+                uncopied.remove(&original.key);
+            } else {
+                uncopied.insert(original.key, index);
             }
         }
-        latest
+        uncopied
     }
 
     /// Lists the offsets of the originals that the mirror has gone past without a copy, for whatever reason.
