@@ -187,14 +187,14 @@ fn is_taken_over(name: &Field, values: &Values, inputs: &ById<'_>) -> bool {
     })
 }
 
-/// Returns true if each value is a field of its input.
+/// Returns true if the inputs have a field that gives each id its values.
 fn is_copied(values: &Values, inputs: &ById<'_>) -> bool {
-    values.iter().all(|(id, values)| {
-        let own = inputs.get(id.as_str()).into_iter().flatten();
-        let given = Vec::from_iter(own.flat_map(|input| fields(input).into_values()));
-        values
-            .iter()
-            .all(|value| given.iter().any(|field| field.trim_matches('"') == value.trim_matches('"')))
+    let names = SortedSet::from_iter(inputs.values().flatten().flat_map(|input| fields(input).into_keys()));
+    names.iter().any(|name| {
+        values.iter().all(|(id, found)| {
+            let given = inputs.get(id.as_str()).map(|own| self::values(own, name)).unwrap_or_default();
+            found.iter().all(|value| given.iter().any(|it| it.trim_matches('"') == value.trim_matches('"')))
+        })
     })
 }
 
