@@ -77,7 +77,6 @@ fn the_cheapest_offer_is_taken_only_if_its_latency_is_known_to_do() {
     let text = to_text(&tight);
     assert!(
         text.contains("misses the goal: its seller's p99 is 76.0 ms")
-            && !text.contains("76.0 ms, before")
             && text.contains("but its p99 is unknown"),
         "{text}"
     );

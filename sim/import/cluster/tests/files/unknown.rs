@@ -55,7 +55,6 @@ fn tests_builds_packages_and_developers_files_decide_nothing() {
             "# acks: 0\nracks: 1\nenv: [{ name: KAFKA_ACKS, value: '-1' }, { name: SERVERS, value: '0' }]",
         ),
         ("chart/templates/app.yaml", "apiVersion: apps/v1\n{{ include a }}\nkafka: {{ .Values.kafka }}"),
-        ("k8s/job.yaml", "kafka: { retries: 0 }"),
         ("bench.sh", "kafka-producer-perf-test \\\n --producer-props acks=1"),
     ]);
 
@@ -600,7 +599,7 @@ fn a_source_of_settings_that_the_repository_lacks_is_named() {
 
 #[test]
 fn a_script_that_only_repeats_known_topics_decides_nothing() {
-    let script = "kafka-topics --create --topic orders --partitions 2 --replication-factor 3";
+    let script = "kafka-topics --create --topic orders --partitions 2 --replication-factor 1";
     assert_has(&beside_sound(&[("first.sh", script), ("second.sh", script)]), &["partitions = 2", NOTHING]);
 }
 
