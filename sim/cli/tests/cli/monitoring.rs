@@ -141,7 +141,9 @@ fn an_expected_alert_passes_only_if_prometheus_would_meet_it() {
     let within = "alerts = ['A']\nalerts_within = '40s'";
     for (expected, group, rule, code, message) in [
         (within, "interval: 30s,", "alert: A, expr: up == 0, for: 0m", 0, "A: fired at"),
-        ("alerts = ['A']\nalerts_within = '5s'", "interval: 15s,", down, 2, "may fire A too late"),
+        ("alerts = ['A']\nalerts_within = '5s'", "", down, 2, "may fire A too late"),
+        (within, "", "alert: A, expr: up == 0, for: 15s", 0, "A: fired at"),
+        (within, "interval: 14s,", "alert: A, expr: up == 0, for: 15s", 2, "may fire A too late"),
         (within, "query_offset: 1m,", down, 2, "may fire A too late"),
         ("alerts = ['A']", "interval: 1m30s,", down, 2, "may fire A too late"),
         (

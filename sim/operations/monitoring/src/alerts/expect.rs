@@ -57,8 +57,12 @@ impl Evaluated<'_> {
         }
 
         // One evaluation notices the condition, and another that its `for` is over.
-        let waits = waits_for.as_deref().is_some_and(|it| parse_span(it).ok() != Some(Span::ZERO));
-        let lag = schedule.interval.0.saturating_mul(if waits { 2 } else { 1 });
+        let interval = schedule.interval.0;
+        let overshoot = match waits_for.as_deref().map_or(Ok(Span::ZERO), parse_span) {
+            Ok(wait) => wait.0.checked_next_multiple_of(interval).map_or(interval, |end| end - wait.0),
+            Err(_) => interval,
+        };
+        let lag = interval.saturating_add(overshoot);
         let is_seen = |firing: &Firing| {
             schedule.interval <= scrape
                 || firing.to_ns.is_none_or(|to| to.saturating_sub(firing.from_ns) >= lag)
@@ -116,10 +120,11 @@ pub(super) fn judge(expect: &Expect, rules: &[Evaluated<'_>]) -> Vec<Expectation
 pub(super) fn doubts(expect: &Expect, rules: &[Evaluated<'_>], scrape: Span) -> Vec<Reservation> {
     let mut doubts = Vec::new();
     for name in &expect.alerts {
-        let is_certain = named(rules, name).any(|rule| rule.fires(expect, rule.schedule, scrape));
+        let is_certain =
+            named(rules, name).any(|rule| rule.fires(expect, rule.schedule.or_every(scrape), scrape));
         if !is_certain && named(rules, name).any(|rule| rule.has_fired(expect)) {
             doubts.push(KnownDifference.because(format!(
-                "Prometheus may fire {name} too late or never, because of its group's interval, query_offset or limit"
+                "Prometheus may fire {name} too late or never, because of the time between its evaluations, or its group's query_offset or limit"
             )));
         }
     }

@@ -180,6 +180,11 @@ impl Rule {
 }
 
 impl Schedule {
+    /// Fills in the `interval` that a group without one takes from Prometheus.
+    pub fn or_every(self, interval: Span) -> Schedule {
+        if self.interval == Span::ZERO { Schedule { interval, ..self } } else { self }
+    }
+
     fn read(group: &Yaml) -> Result<Schedule, String> {
         let text = |key| group.at(&[key]).text().filter(|it| it != "0");
         let span = |key| {
