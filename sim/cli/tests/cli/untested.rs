@@ -62,6 +62,34 @@ fn faults_must_take_as_much_as_the_user_wants_to_survive() {
 }
 
 #[test]
+fn one_seed_of_random_faults_need_not_take_all_that_the_user_wants_to_survive() {
+    let folder = design("untested-nemesis");
+    fs::write(folder.join("s.toml"), format!("{DESIGN}[nemesis]\nkinds = ['clock_skew']\nevery = '2s'"))
+        .unwrap();
+    trial(&folder, "run s.toml --survive 2", 0);
+}
+
+#[test]
+fn the_clients_of_a_lost_cluster_are_untested() {
+    let folder = folder("untested-lost-cluster");
+    let design = |own: &str| {
+        let clients = "{ cluster = 'B', kind = 'produce', topic = 'b', rate = '2/s' }";
+        format!(
+            "promise = 'at-least-once'\nduration = '12s'
+            cluster = [{{ name = 'A', nodes = 3 }}, {{ name = 'B', nodes = 3 }}]
+            topic = [{{ cluster = 'A', name = 'a', partitions = 1, replication_factor = 3 }},
+                     {{ cluster = 'B', name = 'b', partitions = 1, replication_factor = 3 }}]
+            workload = [{clients}, {{ cluster = 'A', kind = 'produce', topic = 'a', rate = '2/s', {own} }}]
+            fault = [{{ at = '10s', power_off = {{ cluster = 'A' }} }}]"
+        )
+    };
+    for (own, code) in [("keys = 1", 2), ("promise = 'none'", 0)] {
+        fs::write(folder.join("s.toml"), design(own)).unwrap();
+        assert_eq!(trial(&folder, "run s.toml", code).contains("not checked for topic a"), code == 2);
+    }
+}
+
+#[test]
 fn a_fault_on_a_broker_without_a_replica_tests_nothing() {
     let folder = design("untested-bystander");
     let design = DESIGN.replace(

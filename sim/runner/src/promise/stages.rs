@@ -33,7 +33,7 @@ pub(super) struct Team<'a> {
 
 impl ClusterView<'_> {
     pub(super) fn stages(&self, record: &RunRecord) -> Vec<PlacedStage> {
-        // A failover or a mirror accounts for a cluster that was lost.
+        // Only a failover or a mirror can account for a cluster that was lost.
         let is_lost = self.lost_at().is_some();
         let teams = self.teams().into_iter().filter(|_| !is_lost);
         let mut stages = Vec::from_iter(teams.filter_map(|team| self.stage_of(&team, record)));
@@ -56,6 +56,31 @@ impl ClusterView<'_> {
             missed.add_to(&mut stages);
         }
         stages.into_iter().map(|stage| self.placed(stage, record)).collect()
+    }
+
+    /// Names the workloads with a guarantee that were lost with this cluster, and that none of the `stages` accounts for.
+    pub(super) fn orphans(&self, stages: &[PlacedStage]) -> Vec<String> {
+        // The loss of the only cluster has a reservation of its own.
+        if self.lost_at().is_none() || !self.watch.scenario.has_several_clusters() {
+            return Vec::new();
+        }
+
+        let is_mirrored = |topic: &&str| {
+            let mut readers = stages.iter().filter(|it| it.source_cluster == self.index());
+            readers.any(|it| it.stage.reads.iter().any(|read| read == topic))
+        };
+        let is_orphan = |workload: &Workload| {
+            let terms = workload.promise().or(self.run.scenario.promise);
+            let is_copied =
+                matches!(workload, Workload::Produce(_)) && workload.topics().iter().all(is_mirrored);
+            terms.is_some_and(|it| it.delivery.is_some()) && !workload.is_steered() && !is_copied
+        };
+        let teams = self.teams().into_iter().filter(|team| team.members.iter().any(|(it, _)| is_orphan(it)));
+        teams.map(|team| team.name).collect()
+    }
+
+    fn index(&self) -> usize {
+        self.run.watch.cluster_ids().take_while(|id| *id != self.watch.id).count()
     }
 
     /// Names the workloads that read records only because they start earlier than Kafka's clients would.
@@ -88,9 +113,6 @@ impl ClusterView<'_> {
     }
 
     fn placed(&self, mut stage: Stage, record: &RunRecord) -> PlacedStage {
-        let index = |cluster: &ClusterView<'_>| {
-            self.run.watch.cluster_ids().take_while(|id| *id != cluster.watch.id).count()
-        };
         let other = stage.reads_from.as_ref().and_then(|name| self.run.cluster_called(name));
         let source = other.as_ref().unwrap_or(self);
 
@@ -115,7 +137,7 @@ impl ClusterView<'_> {
         };
         let outages = record.outages.iter().filter(is_needed);
         let blocked = outages.map(|it| (it.from_ns, it.to_ns.unwrap_or(record.simulated_ns))).collect();
-        PlacedStage { cluster: index(self), blocked, source_cluster: index(source), aborted_inputs, stage }
+        PlacedStage { cluster: self.index(), blocked, source_cluster: source.index(), aborted_inputs, stage }
     }
 
     /// Lists the settings that limit the retention of these topics. One that another overrides is no suspect.

@@ -1,7 +1,7 @@
 //! Failovers and planned moves, with the figures checked against the load that the scenarios are known to have.
 
 use serde_json::Value;
-use trial_reports::{RunRecord, Verdict, run_summary};
+use trial_reports::{ReservationKind, RunRecord, Verdict, run_summary};
 use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
@@ -273,9 +273,13 @@ fn a_step_that_cannot_work_gets_one_message() {
 #[test]
 fn a_client_that_dies_with_its_region_is_not_judged() {
     let reader = "[[workload]]\ncluster = 'A'\nkind = 'consume'\ntopic = 'orders'\n";
-    let record = run(&format!("{REGION_LOST}\n{reader}"), &["failover.1.topics=['orders']"]).record;
+    let only_group = "failover.1.groups=['billing']";
+    let record = run(&format!("{REGION_LOST}\n{reader}"), &[only_group]).record;
     assert!(
-        record.obstacles().any(|it| it.what.contains("a failover moves only")),
+        record
+            .reservations
+            .iter()
+            .any(|it| it.kind == ReservationKind::NotJudged && it.what.contains("a failover moves only")),
         "{:?}",
         record.reservations
     );

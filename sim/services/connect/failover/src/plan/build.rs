@@ -50,12 +50,12 @@ impl Plan {
         if step.entry.catches_up() {
             self.check_copies(&step)?;
         }
-        if step.moves() && step.entry.groups.is_none() {
+        if step.moves() {
+            let moves_all = step.entry.topics.is_none() && step.entry.groups.is_none();
             let topics = step.topics();
             let mut hosted = self.topology.view(scenario, from).hosted_workloads();
             hosted.retain(|(it, _)| {
-                let is_meant =
-                    step.entry.topics.is_none() || it.topics().iter().any(|name| topics.contains(name));
+                let is_meant = moves_all || it.topics().iter().any(|name| topics.contains(name));
                 is_meant && !can_move(it)
             });
             step.left_behind = hosted.into_iter().flat_map(|(_, hosts)| hosts).collect();
