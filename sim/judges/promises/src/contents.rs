@@ -181,20 +181,21 @@ fn is_named(name: &Field, words: &str) -> bool {
 
 /// Returns true if each value is that of the same field of its input.
 fn is_taken_over(name: &Field, values: &Values, inputs: &ById<'_>) -> bool {
-    values.iter().all(|(id, found)| {
-        let given = inputs.get(id.as_str()).map(|own| self::values(own, name)).unwrap_or_default();
-        found.iter().all(|value| given.contains(value))
-    })
+    gives_all(name, values, inputs, |given, value| given == value)
 }
 
 /// Returns true if the inputs have a field that gives each id its values.
 fn is_copied(values: &Values, inputs: &ById<'_>) -> bool {
     let names = SortedSet::from_iter(inputs.values().flatten().flat_map(|input| fields(input).into_keys()));
-    names.iter().any(|name| {
-        values.iter().all(|(id, found)| {
-            let given = inputs.get(id.as_str()).map(|own| self::values(own, name)).unwrap_or_default();
-            found.iter().all(|value| given.iter().any(|it| it.trim_matches('"') == value.trim_matches('"')))
-        })
+    let is_alike = |given: &str, value: &str| given.trim_matches('"') == value.trim_matches('"');
+    names.iter().any(|name| gives_all(name, values, inputs, is_alike))
+}
+
+/// Returns true if each value of an id is like one that its inputs have in the field `name`.
+fn gives_all(name: &Field, values: &Values, inputs: &ById<'_>, is_alike: fn(&str, &str) -> bool) -> bool {
+    values.iter().all(|(id, found)| {
+        let given = inputs.get(id.as_str()).map(|own| self::values(own, name)).unwrap_or_default();
+        found.iter().all(|value| given.iter().any(|it| is_alike(it, value)))
     })
 }
 
