@@ -358,6 +358,7 @@ fn a_pause_rules_out_no_setting_of_a_sweep() {
 
     assert_eq!(sweep([behind(cheap()), dear()], None), chosen);
     assert_eq!(sweep([paused(cheap(), 2), dear()], None), chosen);
+    assert_eq!(sweep([cheap(), paused(dear(), 2)], None), chosen);
     assert_eq!(sweep([behind(cheap()), behind(dear())], None), (Verdict::Fail, false));
 }
 

@@ -185,3 +185,10 @@ fn a_size_that_is_too_rare_to_be_met_is_no_pass() {
     assert!(said.contains("one record in 1,000"), "{said}");
     judged(&folder, &format!("{flags} 200B:9,2kB:1"), Verdict::Pass);
 }
+
+#[test]
+fn a_flood_without_acknowledgements_is_not_blamed_on_the_consumers() {
+    let flags = "--acks 0 --rate 50k/s --record-size 10KB --duration 10s --machine-config nic=10MB/s";
+    let (_, said) = judged(&folder("bench-flood"), flags, Verdict::Fail);
+    assert!(said.starts_with("FAIL: The load is too high"), "{said}");
+}

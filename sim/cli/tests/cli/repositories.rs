@@ -120,6 +120,8 @@ fn a_command_shows_the_clients_and_its_description_replaces_it() {
     )
     .unwrap();
     assert!(trial(&folder, campaign, 1).contains(change));
+    // The description is that of the whole folder.
+    assert!(trial(&folder, "import shop.go", 0).contains("to observe them"));
 }
 
 #[test]

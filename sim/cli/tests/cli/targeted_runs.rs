@@ -60,7 +60,7 @@ fn records_that_end_before_the_faults_are_untested() {
         (format!("{{ {WRITER}, records.rows = [{{ key = 'a', value = '1' }}] }}"), 2),
         (format!("{{ {WRITER}, rate_changes = [{{ at = '6s', rate = '0/s' }}] }}"), 2),
         (format!("{{ {WRITER}, {FEW_RECORDS} }}, {{ {PIPELINE}, semantics = 'at-least-once' }}"), 2),
-        (format!("{{ {WRITER}, {FEW_RECORDS} }}, {reader}"), 0),
+        (format!("{{ {WRITER}, {FEW_RECORDS}, config.enable.idempotence = false }}, {reader}"), 0),
     ];
     for (workloads, code) in table {
         let design = format!("workload = [{workloads}]");

@@ -436,6 +436,19 @@ mod tests {
     }
 
     #[test]
+    fn a_fault_in_an_input_excuses_its_readers_unless_it_only_repeats_records() {
+        let input = TopicPartition::new(StrBytes::from_static_str("orders"), 0);
+        let blame = |fault, property| {
+            let mut causes = Causes::default();
+            causes.add(Time::ZERO, CauseKind::Kafka(fault), Some(&input), String::new());
+            causes.blame(property, Scope::Work(&[Part::Input(input.clone())]), Time::MAX).is_some()
+        };
+
+        assert!(blame(KafkaFault::RecreatedTopic, Property::ConsumerSkip));
+        assert!(!blame(KafkaFault::FirstBatchOvertaken, Property::Duplicate));
+    }
+
+    #[test]
     fn damage_that_no_broker_has_met_is_blamed_last() {
         let [tp, other] = [0, 1].map(|index| TopicPartition::new(StrBytes::from_static_str("orders"), index));
         let mut causes = Causes::default();

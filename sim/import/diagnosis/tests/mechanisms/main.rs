@@ -4,9 +4,10 @@ mod claims;
 mod symptoms;
 mod words;
 
-use trial_diagnosis::incident::{Incident, IncidentSources, complaints, known};
-use trial_diagnosis::{Diagnosis, Mechanism, Search, circumstance, clues, mechanisms};
+use trial_diagnosis::incident::{Incident, IncidentSources, SeenError, complaints, known};
+use trial_diagnosis::{Diagnosis, Mechanism, Search, circumstance, clues, mechanisms, try_mechanism};
 use trial_import::ImportOptions;
+use trial_node::KafkaVersion;
 use trial_reports::layout::Length;
 use trial_sorted::SortedSet;
 
@@ -41,6 +42,19 @@ fn each_mechanism_keeps_its_claims_for_every_user() {
         .filter_map(|(it, seed)| Some(format!("{}, user {seed}: {}", it.id, claims::check(it, seed).err()?)));
     let wrong = Vec::from_iter(wrong);
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn a_cause_explains_only_the_errors_that_its_run_gives() {
+    trial_parts::install();
+    let mechanism = mechanisms().iter().find(|it| it.id == "transaction-outlasts-timeout").unwrap();
+    // Kafka 3.9 answers a late write only with the first of these.
+    let ids = ["invalid-producer-epoch", "invalid-transaction-state"];
+    let errors = known().filter(|it| ids.contains(&it.id.as_str())).map(SeenError::named).collect();
+    let incident = Incident { errors, kafka: Some(KafkaVersion::V3_9), ..Incident::default() };
+
+    let Ok(cause) = try_mechanism(mechanism, &incident) else { panic!("it does not fit") };
+    assert_eq!(cause.explains, ids[..1]);
 }
 
 #[test]

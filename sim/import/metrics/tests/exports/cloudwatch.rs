@@ -238,7 +238,7 @@ fn a_period_at_the_end_of_a_label_is_not_a_broker() {
         import(&[export], "", None).map(|workload| summary(&workload))
     };
     assert_eq!(read(" 300").unwrap(), read("").unwrap());
-    assert!(read(" 2024").is_err());
+    assert!(read(" 2024").is_err() && read(" 300 prod").is_err());
 }
 
 #[test]

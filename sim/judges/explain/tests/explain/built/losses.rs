@@ -64,6 +64,9 @@ fn uncopied_records() {
         "no batch was acknowledged",
         healthy().append(10_000, 2, 2).elect(12_000, &[B2, B3], 2).write(13_000, 2, 2),
     );
+    let unanswered =
+        healthy().append(10_000, 2, 2).attempt((9_999, 10_010), 2, RequestOutcome::Disconnected, -1);
+    lost("the connection broke before the answer", unanswered.elect(12_000, &[B2, B3], 2));
     lost(
         "two elections",
         uncopied(1).elect(12_000, &[B2, B3], 2).write(13_000, 4, 2).write(13_100, 5, 4).elect(
