@@ -142,7 +142,8 @@ fn an_expected_alert_passes_only_if_prometheus_would_meet_it() {
     for (expected, group, rule, code, message) in [
         (within, "interval: 30s,", "alert: A, expr: up == 0, for: 0m", 0, "A: fired at"),
         ("alerts = ['A']\nalerts_within = '5s'", "", down, 2, "may fire A too late"),
-        (within, "", "alert: A, expr: up == 0, for: 15s", 0, "A: fired at"),
+        ("alerts = ['A']\nalerts_within = '35s'", "", "alert: A, expr: up == 0, for: 10s", 0, "A: fired at"),
+        ("alerts = ['A']", "interval: 14s,", "alert: A, expr: up == 0, for: 30s", 2, "may fire A too late"),
         (within, "interval: 14s,", "alert: A, expr: up == 0, for: 15s", 2, "may fire A too late"),
         (within, "query_offset: 1m,", down, 2, "may fire A too late"),
         ("alerts = ['A']", "interval: 1m30s,", down, 2, "may fire A too late"),

@@ -56,17 +56,17 @@ impl Evaluated<'_> {
             return false;
         }
 
-        // One evaluation notices the condition, and another that its `for` is over.
+        // Prometheus notices the condition up to an interval late. It rounds `for` up to its interval, as the run did to the scrapes.
         let interval = schedule.interval.0;
-        let overshoot = match waits_for.as_deref().map_or(Ok(Span::ZERO), parse_span) {
-            Ok(wait) => wait.0.checked_next_multiple_of(interval).map_or(interval, |end| end - wait.0),
-            Err(_) => interval,
+        let rounded = |wait: Span, step: u64| wait.0.checked_next_multiple_of(step).unwrap_or(wait.0);
+        let lag = match waits_for.as_deref().map_or(Ok(Span::ZERO), parse_span) {
+            Ok(wait) => {
+                interval.saturating_add(rounded(wait, interval)).saturating_sub(rounded(wait, scrape.0))
+            }
+            Err(_) => interval.saturating_mul(2),
         };
-        let lag = interval.saturating_add(overshoot);
-        let is_seen = |firing: &Firing| {
-            schedule.interval <= scrape
-                || firing.to_ns.is_none_or(|to| to.saturating_sub(firing.from_ns) >= lag)
-        };
+        let is_seen =
+            |firing: &Firing| firing.to_ns.is_none_or(|to| to.saturating_sub(firing.from_ns) >= lag);
         let is_in_time = |firing: &Firing| {
             let latest = firing
                 .after_fault_ns
