@@ -83,7 +83,7 @@ impl ClusterView<'_> {
     }
 
     /// Returns `None` unless the cluster is lost. To lose one of several is the point of a failover, so then only
-    /// the services that go down with it count.
+    /// the services that go down with it count, and the writers that may have lost records before.
     fn unjudged_for_loss(&self) -> Option<Vec<String>> {
         let at = self.lost_at()?.in_words();
         let scenario = &self.watch.scenario;
@@ -96,12 +96,11 @@ impl ClusterView<'_> {
             let has_checks = !service.manifest.properties.is_empty() && !service.inventory.hosts.is_empty();
             has_checks && !watcher.follows_all_clusters()
         });
-        let tables = unjudged.map(|(service, _)| service.manifest.table);
-        Some(
-            tables
-                .map(|table| format!("[{table}] was not judged, because its cluster was lost at {at}"))
-                .collect(),
-        )
+        let tables = unjudged.map(|(service, _)| format!("[{}]", service.manifest.table));
+        let writes =
+            self.unaudited_writers().into_iter().map(|name| format!("{name}, written without acks=all,"));
+        let sentence = |what| format!("{what} was not judged, because its cluster was lost at {at}");
+        Some(tables.chain(writes).map(sentence).collect())
     }
 
     /// Names the bounds that hold only because no workload made what they count. They do not count real clients.

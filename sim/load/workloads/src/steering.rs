@@ -20,6 +20,9 @@ pub trait Steering: fmt::Debug + Send + Sync {
 
     /// Names the clients' hosts if they stand by for those of another cluster.
     fn standby_hosts(&self) -> Option<&[String]>;
+
+    /// Returns true if the clients end up in another cluster.
+    fn moves_away(&self) -> bool;
 }
 
 impl Workload {
@@ -34,6 +37,11 @@ impl Workload {
     /// Returns true if a service may stop its clients before the end of the run.
     pub fn is_steered(&self) -> bool {
         self.client_set().steering.is_some()
+    }
+
+    /// See [`Steering::moves_away`].
+    pub fn moves_away(&self) -> bool {
+        self.client_set().steering.as_ref().is_some_and(|it| it.moves_away())
     }
 
     /// See [`Steering::standby_hosts`].

@@ -47,9 +47,7 @@ impl AnyRun {
         let dead_letters = Vec::from_iter(stages.iter().filter_map(|it| it.stage.dead_letters.clone()));
         let orphans = Vec::from_iter(self.clusters().flat_map(|cluster| cluster.orphans(&stages)));
         let mut judgement = Flow::new(stages).judge(self.scenario.promise, &self.disturbances());
-        judgement.unjudged.extend(orphans.iter().map(|name| {
-            format!("the guarantee was not checked for {name}, because its cluster was lost and no failover moved it")
-        }));
+        judgement.unjudged.extend(orphans);
         if judgement.is_kept() && self.scenario.promise.is_some_and(|it| it.delivery.is_some()) {
             for record in records.iter_mut() {
                 tolerate_unpromised(&self.scenario, record, &judgement.counted, &dead_letters);

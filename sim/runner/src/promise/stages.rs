@@ -58,25 +58,42 @@ impl ClusterView<'_> {
         stages.into_iter().map(|stage| self.placed(stage, record)).collect()
     }
 
-    /// Names the workloads with a guarantee that were lost with this cluster, and that none of the `stages` accounts for.
+    /// Says which workloads with a guarantee were lost with this cluster, unless one of the `stages` accounts for them.
     pub(super) fn orphans(&self, stages: &[PlacedStage]) -> Vec<String> {
+        let is_mirrored = |topic: &&str| {
+            let mut readers = stages.iter().filter(|it| it.source_cluster == self.index());
+            readers.any(|it| it.stage.reads.iter().any(|read| read == topic))
+        };
+        let orphans = self.lost_teams(|workload| {
+            let terms = workload.promise().or(self.run.scenario.promise);
+            let is_copied =
+                matches!(workload, Workload::Produce(_)) && workload.topics().iter().all(is_mirrored);
+            terms.is_some_and(|it| it.delivery.is_some()) && !is_copied
+        });
+
+        let sentence = |name| {
+            format!(
+                "the guarantee was not checked for {name}, because no failover moved its clients out of a lost cluster"
+            )
+        };
+        orphans.into_iter().map(sentence).collect()
+    }
+
+    /// Names the writers whose acknowledged records may have vanished unseen before this cluster was lost. Only the final
+    /// audit finds those that were never committed.
+    pub(crate) fn unaudited_writers(&self) -> Vec<String> {
+        self.lost_teams(|workload| producer_config(workload).is_some_and(|it| it.acks != -1))
+    }
+
+    /// Names the teams that were lost with this cluster, and that have a chosen workload.
+    fn lost_teams(&self, is_chosen: impl Fn(&Workload) -> bool) -> Vec<String> {
         // The loss of the only cluster has a reservation of its own.
         if self.lost_at().is_none() || !self.watch.scenario.has_several_clusters() {
             return Vec::new();
         }
 
-        let is_mirrored = |topic: &&str| {
-            let mut readers = stages.iter().filter(|it| it.source_cluster == self.index());
-            readers.any(|it| it.stage.reads.iter().any(|read| read == topic))
-        };
-        let is_orphan = |workload: &Workload| {
-            let terms = workload.promise().or(self.run.scenario.promise);
-            let is_copied =
-                matches!(workload, Workload::Produce(_)) && workload.topics().iter().all(is_mirrored);
-            terms.is_some_and(|it| it.delivery.is_some()) && !workload.is_steered() && !is_copied
-        };
-        let teams = self.teams().into_iter().filter(|team| team.members.iter().any(|(it, _)| is_orphan(it)));
-        teams.map(|team| team.name).collect()
+        let is_lost = |team: &Team<'_>| team.members.iter().any(|(it, _)| !it.moves_away() && is_chosen(it));
+        self.teams().into_iter().filter(is_lost).map(|team| team.name).collect()
     }
 
     fn index(&self) -> usize {
@@ -364,8 +381,12 @@ impl Team<'_> {
     }
 }
 
+fn producer_config(workload: &Workload) -> Option<ProducerConfig> {
+    ProducerConfig::from_properties(&properties(workload.producer()?.config)).ok()
+}
+
 fn allowing(harm: HarmKind, workload: &Workload, prefix: &str) -> Option<Weakness> {
-    let producer = ProducerConfig::from_properties(&properties(workload.producer()?.config)).ok()?;
+    let producer = producer_config(workload)?;
     let semantics =
         |own: Promise, effect| Weakness::new(prefix, ("semantics", own.name()), "exactly-once", effect);
     let prefix = format!("{prefix}producer.");

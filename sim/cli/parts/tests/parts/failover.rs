@@ -273,14 +273,21 @@ fn a_step_that_cannot_work_gets_one_message() {
 #[test]
 fn a_client_that_dies_with_its_region_is_not_judged() {
     let reader = "[[workload]]\ncluster = 'A'\nkind = 'consume'\ntopic = 'orders'\n";
-    let only_group = "failover.1.groups=['billing']";
-    let record = run(&format!("{REGION_LOST}\n{reader}"), &[only_group]).record;
-    assert!(
-        record
-            .reservations
-            .iter()
-            .any(|it| it.kind == ReservationKind::NotJudged && it.what.contains("a failover moves only")),
-        "{:?}",
-        record.reservations
-    );
+    for chosen in ["failover.1.from='A'", "failover.1.topics=['orders']", "failover.1.groups=['billing']"] {
+        let record = run(&format!("{REGION_LOST}\n{reader}"), &[chosen]).record;
+        assert!(is_unjudged(&record, "a failover moves only"), "{chosen}: {:?}", record.reservations);
+    }
+}
+
+#[test]
+fn only_a_client_that_ends_up_elsewhere_is_saved() {
+    let text = format!("promise = 'at-least-once'\n{REGION_LOST}");
+    assert!(!is_unjudged(&run(&text, &[]).record, "out of a lost cluster"));
+
+    let into_lost = text.replace("power_off = { region = \"east\" }", "power_off = { region = \"west\" }");
+    assert!(is_unjudged(&run(&into_lost, &["failover.1.at=10s"]).record, "out of a lost cluster"));
+}
+
+fn is_unjudged(record: &RunRecord, words: &str) -> bool {
+    record.reservations.iter().any(|it| it.kind == ReservationKind::NotJudged && it.what.contains(words))
 }

@@ -216,6 +216,13 @@ fn the_records_that_a_lost_source_takes_with_it_are_lost() {
 }
 
 #[test]
+fn a_mirror_does_not_see_what_its_lost_source_never_committed() {
+    let text = file("AB", &[&mirror('A', 'B', ""), "[[fault]]\nat = '12s'\npower_off = { cluster = 'A' }"]);
+    let verdict = |acks| run(&text, &["expect.lost_max=5", acks]).verdict;
+    assert_eq!([verdict("acks=all"), verdict("acks=1")], [Verdict::Pass, Verdict::Inconclusive]);
+}
+
+#[test]
 fn a_move_that_was_undone_does_not_account_for_a_lost_source() {
     let rest = "[[topic]]\ncluster = 'B'\nname = 'orders'\npartitions = 2\nreplication_factor = 1\n\
                 [[failover]]\nat = '5s'\nfrom = 'A'\nto = 'B'\nnotice = '0s'\n\

@@ -78,6 +78,10 @@ impl Steering for Residence {
     fn standby_hosts(&self) -> Option<&[String]> {
         (!self.is_home()).then(|| &self.route().hosts[&self.cluster][..])
     }
+
+    fn moves_away(&self) -> bool {
+        self.route().last_stay().cluster != self.cluster
+    }
 }
 
 /// The configuration of a [`Mover`].

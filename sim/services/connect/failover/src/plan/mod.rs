@@ -114,7 +114,7 @@ impl Route {
         self.stays.array_windows().find(|[_, next]| next.step == Some(step)).map(|[stay, _]| stay)
     }
 
-    fn last_stay(&self) -> &Stay {
+    pub fn last_stay(&self) -> &Stay {
         self.stays.last().expect("a route begins with a stay")
     }
 }
