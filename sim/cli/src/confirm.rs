@@ -25,7 +25,7 @@ use trial_real_broker_run::{Chain, Experiment, Failure, Fitting, RealError};
 use trial_reports::answer::WARNING;
 use trial_reports::layout::Summary;
 use trial_reports::printed::{Confirmation, TriedFix};
-use trial_reports::{CauseRecord, Fix, Reservation, ReservationKind, RunRecord};
+use trial_reports::{CauseRecord, Concern, Fix, Reservation, RunRecord};
 use trial_runner::proof::edited;
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_sorted::SortedSet;
@@ -137,9 +137,11 @@ impl Tried {
             && self.record.timeline.faults.iter().all(|it| !it.had_no_effect || self.is_miss_simulated)
     }
 
-    /// Lists what the run could not judge. With a fix, it need not reach the events that led to the failure.
+    /// Lists what the run could not judge, apart from missed faults. With a fix, it need not show what the failing run was to show.
     fn gaps(&self) -> impl Iterator<Item = &Reservation> {
-        self.record.obstacles().filter(|it| it.kind != ReservationKind::FaultMissed)
+        self.record
+            .obstacles()
+            .filter(|it| !matches!(it.concern, Some(Concern::Expected | Concern::Fault { .. })))
     }
 }
 

@@ -53,6 +53,8 @@ pub enum Concern {
     Recovery,
     /// A roll.
     Roll,
+    /// An event or a harm that `[expect]` asks of a real run.
+    Expected,
 }
 
 /// The reservations that the user accepts in a pass.

@@ -3,7 +3,9 @@
 use trial_node::Span;
 use trial_real_brokers::{ClusterStatus, Launcher};
 use trial_run_record::ReservationKind::{FaultMissed, NotJudged, Observation};
-use trial_run_record::{Demand, Expectation, LoggedException, RealRecord, RunRecord, Subject};
+use trial_run_record::{
+    Concern, Demand, Expectation, LoggedException, RealRecord, Reservation, RunRecord, Subject,
+};
 use trial_scenarios::{CheckerSelection, Expect};
 use trial_sorted::Sort;
 
@@ -68,12 +70,10 @@ pub(crate) fn judge(
         match events.any(|it| it.kind == *kind) {
             true => {}
             false if SURVEYED_EVENTS.contains(&kind.as_str()) => {
-                record.reservations.push(FaultMissed.because(format!("the run was not seen to reach {kind}")))
+                record.reservations.push(missed(format!("the run was not seen to reach {kind}")))
             }
             false => {
-                unseen.push(
-                    FaultMissed.because(format!("real brokers do not show whether the run reached {kind}")),
-                );
+                unseen.push(missed(format!("real brokers do not show whether the run reached {kind}")));
                 real.not_judged.push(format!("reaches {kind}"));
             }
         }
@@ -157,12 +157,12 @@ pub(crate) fn reserve_missed_harm(expect: &Expect, simulated: &[&RunRecord], rec
                 NotJudged.because(format!("{name} breaks no property that is checked on real brokers")),
             );
         } else if has_struck && !visible.iter().any(|it| Failure::of(it).is_in(record)) {
-            record.reservations.push(FaultMissed.because(format!("the real run did not show {name}")));
+            record.reservations.push(missed(format!("the real run did not show {name}")));
         }
     }
     for property in expect.violations.iter().filter(|it| record.checkers.contains(it)) {
         if record.violations.iter().all(|it| it.property != *property) {
-            record.reservations.push(FaultMissed.because(format!("the real run did not violate {property}")));
+            record.reservations.push(missed(format!("the real run did not violate {property}")));
         }
     }
     for (expected, found) in expect
@@ -171,12 +171,15 @@ pub(crate) fn reserve_missed_harm(expect: &Expect, simulated: &[&RunRecord], rec
         .filter_map(|it| Some((it, record.pipelines.iter().find(|found| found.group == it.group)?)))
     {
         if Some(found.lost) < expected.lost_min || Some(found.duplicated) < expected.duplicated_min {
-            record.reservations.push(
-                FaultMissed
-                    .because(format!("{} lost or duplicated fewer records than expected", found.group)),
-            );
+            record
+                .reservations
+                .push(missed(format!("{} lost or duplicated fewer records than expected", found.group)));
         }
     }
+}
+
+fn missed(expected: String) -> Reservation {
+    FaultMissed.because(expected).about(Concern::Expected)
 }
 
 fn upgraded(release: &str, status: &ClusterStatus) -> Expectation {
