@@ -12,6 +12,7 @@ use trial_import_inputs::files::{extension, shown};
 use trial_text::folded;
 
 use super::client::{plain_value, safety_names};
+use super::libraries::without_topic_prefix;
 use super::settings::{Setting, Settings, UNKNOWN};
 use super::tokens::{self, Call, Kind, Token, bracketed, expression};
 use super::{DeclaredTopic, Given};
@@ -383,7 +384,12 @@ impl<'a> Scope<'a> {
         let own = if kind == ClientKind::Producer { "ProducerConfig" } else { "ConsumerConfig" };
         let name = match token.kind {
             Kind::Text if token.text.bytes().all(|it| it.is_ascii_lowercase() || it == b'.') => {
-                (token.text.contains('.') || is_among("acks retries", &token.text)).then_some(&*token.text)?
+                let name = if self.source.is_in("java kt scala") {
+                    &token.text
+                } else {
+                    without_topic_prefix(&token.text)
+                };
+                (token.text.contains('.') || is_among("acks retries", name)).then_some(name)?
             }
             Kind::Word if self.source.language == "cs" => {
                 Some(token.name()).filter(|it| is_among(OF_DOTNET, it))?

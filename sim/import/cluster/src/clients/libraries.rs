@@ -149,3 +149,12 @@ impl Client {
         }
     }
 }
+
+/// Drops the `topic.` that librdkafka accepts before the settings which it keeps for each topic.
+pub(super) fn without_topic_prefix(name: &str) -> &str {
+    const OF_TOPICS: &str = "acks auto.offset.reset compression.codec compression.level compression.type delivery.timeout.ms \
+        message.timeout.ms partitioner request.required.acks request.timeout.ms";
+    name.strip_prefix("topic.")
+        .filter(|rest| OF_TOPICS.split_whitespace().any(|it| it == *rest))
+        .unwrap_or(name)
+}

@@ -62,14 +62,19 @@ pub(super) fn stated(texts: &[(PathBuf, String)]) -> Vec<Stated> {
                 is_for_tests = names_tests(class.text);
             }
             let Some(name) = setting_in(word.text).or(variables.get(word.text).copied()) else { continue };
-            let Some(next) = words[index + 1..].iter().take(4).find(|it| !FILLERS.contains(&it.text)) else {
-                continue;
-            };
+            let rest = &words[index + 1..];
+            let Some(at) = rest.iter().take(4).position(|it| !FILLERS.contains(&it.text)) else { continue };
+            let next = &rest[at];
             let is_compared =
                 ["==", "!=", "<", ">"].iter().any(|it| next.marks.replace("=>", "").contains(it));
 
             let last_part = next.text.rsplit('.').find(|it| !CONVERSIONS.contains(it));
             let value = plain_value(name, last_part.unwrap_or_default());
+            // A safe value on one branch says nothing for the other.
+            let is_safe = value.is_some_and(|it| risk(name, it).is_none());
+            if is_safe && file.ends_with(".py") && is_condition(&rest[at + 1..]) {
+                continue;
+            }
             if !is_compared && (value.is_some() || next.text == FROM_ELSEWHERE) {
                 let [named_at, place] = [word.line, next.line].map(|line| Place::new(file, line));
                 all.push(Stated { name, value, key: word.text.to_owned(), place, named_at, is_for_tests });
@@ -77,6 +82,15 @@ pub(super) fn stated(texts: &[(PathBuf, String)]) -> Vec<Stated> {
         }
     }
     all
+}
+
+/// Returns true if Python's words go on as in `if test else 0`. In a statement, a colon or the line's end follows `else`.
+fn is_condition(words: &[Word<'_>]) -> bool {
+    const WORDS_MAX: usize = 30;
+    let is_inline_else =
+        |pair: &[Word<'_>]| pair[1].line == pair[0].line && !pair[1].marks.trim_start().starts_with(':');
+    let first_else = words.windows(2).take(WORDS_MAX).find(|pair| pair[0].text == "else");
+    words.first().is_some_and(|it| it.text == "if") && first_else.is_some_and(is_inline_else)
 }
 
 fn names_tests(class: &str) -> bool {

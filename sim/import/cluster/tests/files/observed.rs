@@ -152,9 +152,13 @@ fn a_value_that_only_the_tests_give_decides_nothing() {
 
 #[test]
 fn a_safe_value_that_the_code_works_out_decides_nothing() {
-    for (arguments, expected) in
-        [("acks=durability()", "cannot follow the value that shop/app.py:3"), ("**more", PASSES)]
-    {
+    for (arguments, expected) in [
+        ("acks=durability()", "cannot follow the value that shop/app.py:3"),
+        ("acks='all' if is_test() else 0", "cannot follow the value that shop/app.py:3"),
+        ("acks=('all'\n  if durable\n  else level())", "cannot follow the value that shop/app.py:3"),
+        ("acks='all')\nif a:\n  b()\nelse:\n  c(", PASSES),
+        ("**more", PASSES),
+    ] {
         let repository = Repository::with(&[(
             APP,
             &PRODUCER.replace("Producer(**more)", &format!("Producer({arguments})")),

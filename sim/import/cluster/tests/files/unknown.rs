@@ -321,6 +321,16 @@ fn a_profile_that_may_be_productions_counts_if_it_is_riskier() {
 }
 
 #[test]
+fn librdkafka_takes_a_prefix_before_the_settings_of_topics() {
+    for name in ["topic.acks", "topic.request.required.acks"] {
+        let code = format!(
+            "from confluent_kafka import Producer\nProducer({{'bootstrap.servers': a, '{name}': 0}})"
+        );
+        assert_has(&plain(&[("a.py", &code)]), &["acks = 0"]);
+    }
+}
+
+#[test]
 fn settings_from_out_of_sight_are_guesses() {
     let python = |code: &str| plain(&[("a.py", &format!("from confluent_kafka import Consumer\n{code}"))]);
     let own = "'bootstrap.servers': a, 'group.id': 'g'";

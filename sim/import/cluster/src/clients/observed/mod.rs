@@ -23,6 +23,7 @@ use trial_import_inputs::files::{self, shown};
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::client::{ACKS, is_safety, plain_value};
+use super::libraries::without_topic_prefix;
 use crate::{ImportError, Place};
 
 pub(super) use self::merge::Evidence;
@@ -185,7 +186,7 @@ impl Observed {
 
 /// Returns one name for a setting that librdkafka knows by two.
 fn own_name(name: &str) -> &str {
-    match name {
+    match without_topic_prefix(name) {
         "request.required.acks" => "acks",
         "message.send.max.retries" => "retries",
         "message.timeout.ms" => "delivery.timeout.ms",
