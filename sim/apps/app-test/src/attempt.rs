@@ -229,12 +229,13 @@ fn attempt_once(
     Ok(Attempt { record, findings, seen })
 }
 
-/// Leaves a `kill-at-risk` that never fired out of the words for a try. No reservation tells of that, as it does for other steps.
+/// Leaves out of the words for a try the rounds that it never reached, and a `kill-at-risk` that never fired.
 fn as_told(it: &Try, seen: &Seen) -> Try {
     let mut told = it.clone();
-    if let Script::Chain(chain) = &mut told.script
-        && seen.hazard.is_none()
-    {
+    let Script::Chain(chain) = &mut told.script else { return told };
+
+    chain.rounds.truncate(seen.played.len().max(1));
+    if seen.hazard.is_none() {
         for round in &mut chain.rounds {
             round.retain(|step| step.verb != Verb::KillAtRisk);
             if round.is_empty() {

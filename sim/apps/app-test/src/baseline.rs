@@ -89,6 +89,16 @@ pub(crate) struct Baseline {
     pub commits_one_short: bool,
 }
 
+/// What an input record leads to without faults.
+pub(crate) enum Fate {
+    Filtered,
+    /// An output with this id.
+    Output(String),
+}
+
+/// The fates of the records, by their input and timestamp.
+pub(crate) type Fates = SortedMap<(usize, i64), Fate>;
+
 impl Baseline {
     /// Takes the first run as it is, unless it already shows that the application cannot be judged.
     pub fn of_first(plan: &TestPlan, first: &Attempt) -> Result<Baseline, Obstacle> {
@@ -184,13 +194,15 @@ impl Baseline {
             .any(|it| it.commit().is_some() && plan.streams().any(|stream| it.fetches(stream)))
     }
 
-    /// Lists the records that lead to no output, by their input and timestamp. Without ids, any of them may be one.
-    pub fn filtered(&self, plan: &TestPlan, input: &[Prepared]) -> SortedSet<(usize, i64)> {
+    /// Says what the records lead to, where that is known. Without ids, any of them may be filtered.
+    pub fn fates(&self, plan: &TestPlan, input: &[Prepared]) -> Fates {
         let has_ids = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
         let answered = SortedSet::from_iter(self.outputs.iter().filter_map(|output| output.id.as_ref()));
-        let is_filtered = |entry: &Entry| match has_ids {
-            true => entry.id.as_ref().is_none_or(|id| !answered.contains(&id)),
-            false => self.outputs.len() < self.inputs.len(),
+        let fate = |entry: &Entry| {
+            if !has_ids {
+                return (self.outputs.len() < self.inputs.len()).then_some(Fate::Filtered);
+            }
+            Some(entry.id.clone().filter(|id| answered.contains(&id)).map_or(Fate::Filtered, Fate::Output))
         };
 
         // A partition has its records in the order in which they were prepared.
@@ -200,14 +212,14 @@ impl Baseline {
             read.entry((plan.input_in(&place.topic), place.partition)).or_default().push_back(entry);
         }
 
-        let mut filtered = SortedSet::new();
+        let mut fates = Fates::new();
         for record in input {
             let entry = read.get_mut(&(Some(record.input), record.partition)).and_then(VecDeque::pop_front);
-            if entry.is_some_and(is_filtered) {
-                filtered.insert((record.input, record.timestamp));
+            if let Some(fate) = entry.and_then(fate) {
+                fates.insert((record.input, record.timestamp), fate);
             }
         }
-        filtered
+        fates
     }
 
     /// Returns true if there are outputs outside Kafka, and an application may write them unseen.

@@ -1,5 +1,6 @@
 """Copies `in` to `out` with a habit of well-known programs. The first argument names it."""
 
+import contextlib
 import json
 import os
 import sys
@@ -8,7 +9,7 @@ import tomllib
 import urllib.request
 from pathlib import Path
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 HABIT = sys.argv[1]
 SERVERS = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
@@ -26,7 +27,8 @@ if HABIT == "stateful":
 
 producer = Producer(SERVERS | {"enable.idempotence": True})
 reset = "latest" if HABIT == "latest" else "earliest"
-consumer = Consumer(SERVERS | {"group.id": "habits", "auto.offset.reset": reset, "enable.auto.commit": False})
+offsets = "enable.auto.offset.store" if HABIT == "storing" else "enable.auto.commit"
+consumer = Consumer(SERVERS | {"group.id": "habits", "auto.offset.reset": reset, offsets: False})
 windows = {}
 
 
@@ -57,8 +59,27 @@ def in_micro_batches():
         time.sleep(1)
 
 
+def store_on_delivery():
+    """Gives the outputs other keys, so the inputs of one partition finish in any order."""
+
+    def store(message, error):
+        if error:
+            os._exit(1)
+        with contextlib.suppress(KafkaException):
+            consumer.store_offsets(message)
+
+    consumer.subscribe(["in"])
+    while True:
+        if (message := consumer.poll(0.5)) and not message.error():
+            key = str(json.loads(message.value())["id"])
+            producer.produce("out", message.value(), key, on_delivery=lambda error, _, message=message: store(message, error))
+        producer.poll(0)
+
+
 if HABIT == "batching":
     in_micro_batches()
+if HABIT == "storing":
+    store_on_delivery()
 
 consumer.subscribe(["in"])
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))

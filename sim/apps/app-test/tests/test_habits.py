@@ -50,6 +50,19 @@ def test_input_that_a_restart_skips_is_lost(habit, mistake):
     assert (tried["outcome"], tried["mistake"]) == ("harmed", mistake)
 
 
+def test_offsets_that_are_stored_in_any_order_lose_records_and_are_no_stall():
+    tries = verdict(f"{COPY} --only late-answers,output-held-up", [*HABITS, "storing"])["tries"]
+
+    outcomes = {tried["name"]: tried["outcome"] for tried in tries}
+    assert (outcomes["late-answers"], outcomes["output-held-up"]) == ("held", "harmed")
+
+
+def test_the_name_of_a_test_case_that_does_not_apply_is_blamed():
+    ran = run(f"{COPY} --only slow-threads,kill-in-first-batch", [*HABITS, "none"])
+
+    assert ran.returncode == 2 and "--only kill-in-first-batch: this application gets no such" in ran.stderr
+
+
 @pytest.mark.parametrize(("habit", "flags", "note"), [("wrapping", "", "`data.id`"), ("windowing", "--compare outputs", "over 10 minutes")])
 def test_the_test_adapts_to_the_outputs(habit, flags, note):
     ran = run(f"{ONE_CASE} {flags}", [*HABITS, habit])

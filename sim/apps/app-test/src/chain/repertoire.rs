@@ -203,7 +203,14 @@ impl<'a> Repertoire<'a> {
         let mut chains = self.proxy_faults();
         if !self.conduct().apis.is_empty() {
             chains.extend(
-                [self.answers(), self.conditions(), self.brokers_gone(), self.slow_threads()].concat(),
+                [
+                    self.answers(),
+                    self.conditions(),
+                    self.brokers_gone(),
+                    self.slow_threads(),
+                    self.output_held_up(),
+                ]
+                .concat(),
             );
         }
 
@@ -317,6 +324,14 @@ impl<'a> Repertoire<'a> {
 
     pub fn kill_at_risk(&self) -> Option<Step> {
         self.fitted(Step { verb: Verb::KillAtRisk, ..self.restart() })
+    }
+
+    /// Holds up the outputs to one partition, so that later outputs overtake them. An application may then commit past them.
+    fn output_held_up(&self) -> Vec<Chain> {
+        let cut = self.fitted(Verb::BrokerCut.lasting(20).on(Role::Leader));
+        let Some((cut, kill)) = cut.zip(self.kill_at_risk()) else { return Vec::new() };
+        let about = "the leader of an output partition was out of reach while input came steadily";
+        vec![self.titled("output-held-up", about, vec![vec![cut, Verb::Steady.lasting(10), kill]])]
     }
 
     fn slow_threads(&self) -> Vec<Chain> {

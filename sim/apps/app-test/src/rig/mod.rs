@@ -356,7 +356,7 @@ impl<'a> Rig<'a> {
             stalls_in_own_code: plan.takes_turns() && setup.clock_shift > Span::ZERO,
             oversight,
             ports,
-            stalls: Stalls::new(setup.baseline.map(|it| it.filtered(plan, setup.input)).unwrap_or_default()),
+            stalls: Stalls::new(setup.baseline.map(|it| it.fates(plan, setup.input)).unwrap_or_default()),
             stall_limit: setup.stall_limit,
             has_faults: setup.has_faults,
             is_throttled: false,

@@ -12,13 +12,14 @@
 //! - the time since a client's last refresh of metadata, if the next corrects it and the work goes on within 75 s;
 //! - the time until Trial starts an application again that has exited;
 //! - the time after a failed commit of all input; and
-//! - any time in which the application has fetched everything, if it filters out the partition's last record or left
-//!   input uncommitted in the control run.
+//! - any time in which the application has fetched everything, if it filters out the partition's last record, has written
+//!   that record's output and committed since it was sent, or left input uncommitted in the control run.
 
 use trial_node::{Span, Time};
-use trial_sorted::{SortedMap, SortedSet};
+use trial_sorted::SortedMap;
 
 use super::Rig;
+use crate::baseline::{Fate, Fates};
 use crate::conduct::{LONG_ABSENCE_MIN, Partition};
 use crate::plan::Drive;
 
@@ -26,6 +27,8 @@ use crate::plan::Drive;
 const INTERVAL: Span = Span::from_secs(1);
 /// The time in which a client gets back to work after a refresh. Its group may have to form again.
 const AFTER_REFRESH: Span = LONG_ABSENCE_MIN;
+/// The stall after which Trial starts to read the outputs, since only the commit may be lacking.
+const READ_AFTER: Span = Span::from_secs(20);
 
 /// The stalls of one try.
 #[derive(Default)]
@@ -34,8 +37,9 @@ pub(super) struct Stalls {
     queues: SortedMap<Partition, (i64, OpenStall)>,
     /// The longest unexplained part of the stalls that have ended.
     unexplained: Span,
-    /// See [`Baseline::filtered`](crate::baseline::Baseline::filtered).
-    filtered: SortedSet<(usize, i64)>,
+    /// The end that each queue had when its position last moved.
+    end_at_move: SortedMap<Partition, i64>,
+    fates: Fates,
     looked: Time,
     /// The number of requests at the last look.
     offers: usize,
@@ -69,14 +73,18 @@ impl OpenStall {
 }
 
 impl Stalls {
-    pub fn new(filtered: SortedSet<(usize, i64)>) -> Stalls {
-        Stalls { filtered, ..Stalls::default() }
+    pub fn new(fates: Fates) -> Stalls {
+        Stalls { fates, ..Stalls::default() }
     }
 
     /// Returns the length of the queue's stall so far. Its work is done when the position has reached `end`.
     fn look(&mut self, now: Span, queue: Partition, position: i64, end: i64, has_reason: bool) -> Span {
         let new = OpenStall { since: now, ..OpenStall::default() };
-        let (furthest, stall) = self.queues.entry(queue).or_insert((position, new));
+        let (furthest, stall) = self.queues.entry(queue.clone()).or_insert((position, new));
+        if position > *furthest {
+            self.end_at_move.insert(queue, end);
+        }
+
         // A position goes back after a restart, and is unknown while a coordinator loads.
         if position > *furthest || *furthest >= end {
             *furthest = position.max(*furthest);
@@ -89,6 +97,11 @@ impl Stalls {
         }
         stall.length = length;
         length
+    }
+
+    /// Returns true if the queue's position has moved since it got its last work.
+    fn has_moved(&self, queue: &Partition, end: i64) -> bool {
+        self.end_at_move.get(queue) == Some(&end)
     }
 
     fn excuse(&mut self, now: Span) {
@@ -129,8 +142,12 @@ impl Rig<'_> {
             let has_reason = self.has_reason_to_wait();
             for (queue, position, end) in self.queues() {
                 let has_reason = has_reason || self.lacks_only_commit(&queue, end);
+                let has_moved = self.stalls.has_moved(&queue, end);
                 let stall = self.stalls.look(waited, queue, position, end, has_reason);
                 self.seen.longest_stall = self.seen.longest_stall.max(stall);
+                if has_moved && stall >= READ_AFTER {
+                    self.is_output_read();
+                }
             }
         }
         self.seen.unexplained_stall = self.stalls.longest_unexplained();
@@ -143,16 +160,22 @@ impl Rig<'_> {
     }
 
     /// Returns true if the work in a partition may be done. An application need not repeat a commit that failed, or commit
-    /// a record that it filters out, and its timer may be longer than a run without faults.
+    /// a record that it filters out, and its timer may be longer than a run without faults. If it finishes records out of
+    /// order, its last commit may fall short.
     fn lacks_only_commit(&self, queue: &Partition, end: i64) -> bool {
         let has_tried = self.conducts().iter().any(|it| it.sent_offsets.get(queue) >= Some(&end));
         let feeders = [&self.clients.feeder, &self.clients.transactor];
-        let is_last_filtered = feeders
-            .iter()
-            .filter_map(|it| it.last_sent.get(queue))
-            .any(|last| self.stalls.filtered.contains(last));
+        let is_done = |last: &(usize, i64)| match self.stalls.fates.get(last) {
+            Some(Fate::Filtered) => true,
+            Some(Fate::Output(id)) => {
+                let mut outputs = self.clients.reader.entries.iter().chain(&self.seen.last_rows).rev();
+                self.stalls.has_moved(queue, end) && outputs.any(|it| it.id.as_ref() == Some(id))
+            }
+            None => false,
+        };
+        let is_last_done = feeders.iter().filter_map(|it| it.last_sent.get(queue)).any(is_done);
         let commits_late = self.baseline.is_some_and(|it| it.commits_late);
-        has_tried || ((is_last_filtered || commits_late) && self.has_fetched_all())
+        has_tried || ((is_last_done || commits_late) && self.has_fetched_all())
     }
 
     /// Lists the queues of work, each with the application's position and its end.

@@ -292,7 +292,9 @@ pub(crate) fn select(mut tries: Vec<Try>, plan: &TestPlan) -> Result<Vec<Try>, O
     let is_known = |word: &str| {
         selects(word, "no-faults") || is_spelled_out(word) || tries.iter().any(|it| selects(word, &it.name))
     };
-    if let Some(unknown) = selection.only.iter().find(|word| !is_known(word)) {
+    // Another unknown word may be the very reason why the test has left the scheduler.
+    let unknown = selection.only.iter().filter(|word| !is_known(word));
+    if let Some(unknown) = unknown.min_by_key(|word| selects(word, "slow-threads")) {
         let names = Vec::from_iter(SortedSet::from_iter(tries.iter().map(|it| it.name.as_str())));
         let bound = if selects(unknown, "slow-threads") && !plan.takes_turns() {
             " without the scheduler"

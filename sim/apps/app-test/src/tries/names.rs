@@ -10,7 +10,7 @@ use crate::chain::Step;
 /// The test cases whose names are no step of a chain.
 const PLAIN: &str = "no-faults scenario kill-in-first-batch kill-while-processing kill-while-refused restart-when-idle \
     join-under-load refuse-writes resend broker-isolate:leader broker-kill:share-coordinator broker-rolling-restart late-answers \
-    lost-answers failed-answers topic-unknown backlog slow-threads";
+    lost-answers failed-answers topic-unknown backlog slow-threads output-held-up";
 /// Those that end in a request or in a kind of write.
 const TARGETED: &str =
     "kill-before kill-after pause-before pause-after zombie-before zombie-after join-during";
