@@ -26,7 +26,7 @@ shelf           trial test must pass ten well-known programs with the settings f
 client-bugs     the search of trial test finds real bugs in old releases of five clients, and passes their fixes (about four hours)
 java-versions   trial test must fail each mistake of the Java examples on Java 11, 17 and 21
 web             the web page in Chromium: pinned trace hashes, links, a first visit, its size and its speed
-packages        the wheel, the .deb, the tarball and cargo install each run trial init and its campaign
+packages        the wheel, the .deb, the tarball and cargo install each do the jobs of the README
 dependencies    cargo deny accepts the licenses of all crates, and finds no advisory
 junit           the JUnit extension, with a right and a wrong application
 conformance     real clients on Apache Kafka and on Trial, and the differential test against 3.9.2, 4.1.1 and 4.4.0
