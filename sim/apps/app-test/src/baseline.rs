@@ -89,7 +89,7 @@ pub(crate) struct Baseline {
     pub commits_one_short: bool,
 }
 
-/// What an input record leads to without faults.
+/// The result of an input record in a run without faults.
 pub(crate) enum Fate {
     Filtered,
     /// An output with this id.
